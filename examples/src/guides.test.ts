@@ -47,11 +47,11 @@ test.each(Object.entries(pages))(
 
 /** The tables that the SQL blocks of each guide assume. */
 const assumedTables = {
-  'migrate-a-schema': 'CREATE TABLE people (mail text, fax text)',
+  'migrate-a-schema': 'CREATE TABLE people (mail text, fax text, score int)',
   'expire-data': 'CREATE TABLE sessions (last_seen timestamptz)',
   'cache-results': 'CREATE TABLE films (year int)',
   'validate-documents': undefined,
-  'shard-keys': undefined,
+  'shard-keys': 'CREATE TABLE invoices (tenant text, id int, PRIMARY KEY (tenant, id))',
   transactions: undefined,
 };
 

@@ -13,6 +13,8 @@ export interface Thresholds {
   readonly stagedRowsMin: number;
   /** An update, a removal or a rewrite decodes all columns of a larger row. */
   readonly partialRowBytesMax: number;
+  /** A rewrite loads a table with this many rows in several parts. */
+  readonly copiedInPartsRowsMin: number;
   /** An INSERT continues as a bulk load after this many rows. */
   readonly loadedRowsMin: number;
   /** The set writer scans a table if it changes this share of its rows, and otherwise looks them up. */
@@ -195,6 +197,7 @@ export const thresholds: Thresholds = {
   stagedItems: 50_000,
   stagedRowsMin: 20_000,
   partialRowBytesMax: 256 * 1024,
+  copiedInPartsRowsMin: 400_000,
   loadedRowsMin: 5000,
   scannedShareMin: 0.1,
   checkedTogetherMin: 32,

@@ -67,6 +67,8 @@ export interface Keyring {
   readonly tokenKeys?: readonly number[];
   /** `rewriting`: some entities may still be encrypted with an older key. */
   readonly state: 'ready' | 'rewriting' | 'destroyed';
+  /** Set from the encryption of existing values until the nodes have purged them from their files. */
+  readonly needsPurge?: true | undefined;
 }
 
 /** The properties of a collection that can be altered. */
@@ -77,7 +79,7 @@ export type AlterableSpec = Pick<
 
 /** A change of a collection's definition that may depend on its rows. See `Migrations`. */
 export interface Migration {
-  /** The new definition. Changing the collection's name requires `rewrites`. */
+  /** The new definition. */
   readonly spec: CollectionSpec;
   /**
    * All indexes that the collection has after the migration, including those that the definition
@@ -97,8 +99,25 @@ export interface Migration {
   readonly keptIndexes?: ReadonlyMap<number, IndexSpec> | undefined;
   /** Whether the rows move into a new collection, which `prepare` fills. */
   readonly rewrites: boolean;
-  /** Copies or checks the rows while writers wait. Throws to refuse the change. */
-  readonly prepare: ((target: CollectionInfo) => Promise<void>) | undefined;
+  /** Whether `prepare` can copy the rows while they are written. */
+  readonly canFollow?: boolean | undefined;
+  /** Whether the change only validates constraints that all writers already obey, so that they need not wait. */
+  readonly isValidation?: boolean | undefined;
+  /**
+   * Copies or checks the rows. Throws to refuse the change.
+   * @param follow Given if writers continue. It takes over the copy, and keeps it up to date until the switch.
+   */
+  readonly prepare:
+    ((target: CollectionInfo, follow?: (copy: TrailingCopy) => void) => Promise<void>) | undefined;
+}
+
+/** A copy of a table as it was at some earlier time. */
+export interface TrailingCopy {
+  /** Applies the writes since then, and resolves with their number. */
+  catchUp(): Promise<number>;
+  /** Catches up for the last time, while the table has no writers. */
+  finish(): Promise<void>;
+  close(): void;
 }
 
 /** A vector index that is created and dropped with its collection. */

@@ -24,6 +24,7 @@ export type {
   InMemoryStatistics,
   Keyring,
   Migration,
+  TrailingCopy,
   ReferentialAction,
   RowLayout,
   SchemaSpec,

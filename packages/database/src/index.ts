@@ -50,13 +50,13 @@ export {
 export { readChanges, type ChangesFilter } from './changes/changes.ts';
 export {
   keepsStoredValues,
-  encryptionAfter,
   needsSql,
   type CollectionChange,
   type Conversion,
 } from './collections/collection-change.ts';
 export { Collections, refuseTransaction } from './collections/collections.ts';
 export { Expiry } from './collections/expiry.ts';
+export { encryptionAfter, withEncrypted } from './collections/encryption-change.ts';
 export { DocumentCipher } from './encryption/document-cipher.ts';
 export { describeCollection, describeIndex } from './collections/describe.ts';
 export { makeDatabase, type SqlRunner } from './embedded/embedded-database.ts';
@@ -118,7 +118,7 @@ export {
   findTransaction,
   rollbackTransaction,
 } from './transactions/transactions.ts';
-export { KeyManager } from './encryption/key-rotation.ts';
+export { KeyManager, type PlaintextPurge } from './encryption/key-rotation.ts';
 
 export { idempotencyRecordKey, redactResponse } from './idempotency/idempotency.ts';
 
@@ -130,6 +130,7 @@ export { inSmallBatches } from './lookup/small-batches.ts';
 export {
   JobRegistry,
   type JobAttempt,
+  type JobSubject,
   type JobOutcome,
   type JobType,
 } from './jobs/job-registry.ts';

@@ -89,6 +89,11 @@ export function uuidOfKey({ uuidNamespace, shardKey }: EntityPlacement, key: str
   return `${high}${named.slice(8, 14)}8${named.slice(15)}` as Uuid;
 }
 
+/** Whether `uuidOfKey` can have returned a uuid for a collection with a shard key. */
+export function hasShardKeyForm(uuid: string): boolean {
+  return uuid[14] === '8';
+}
+
 /** Returns the token in the keys of an entity. Unless the collection has a `home`, that is its ring token. */
 export function tokenOf(
   { shardKey, colocatedIn }: Omit<EntityPlacement, 'uuidNamespace'>,

@@ -96,6 +96,7 @@ export {
 } from './participant/write-set.ts';
 export { idempotencyToken } from './changes/idempotency-records.ts';
 export { revealsState, OffendingRow } from './contract/errors.ts';
+export { formerUrnIndex, indexOfFormerUrn } from './catalog/former-urns.ts';
 export { isKnownToHold, withRenamedTarget } from './catalog/migrations.ts';
 export {
   hasTarget,
@@ -133,7 +134,11 @@ export {
 export type * from './contract/columns.ts';
 export { documentVector } from './mvcc/columns/encoded-documents.ts';
 export { decodeVectors, encodeVectors } from './mvcc/columns/vector-codec.ts';
-export { inSchemaTransaction, runSchemaChange } from './contract/run-schema-change.ts';
+export {
+  inSchemaTransaction,
+  repeatInterrupted,
+  runSchemaChange,
+} from './contract/run-schema-change.ts';
 export type * from './contract/sequences.ts';
 export {
   drawValues,

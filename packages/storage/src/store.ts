@@ -1,8 +1,9 @@
 import type { TokenRange } from '@themisdb/sharding';
 import type { Catalog, CollectionInfo, IndexInfo, IndexStatistics } from '@themisdb/catalog';
-import { eraseMovedChanges } from './changes/erase-moved.ts';
+import { eraseEvents, eraseMovedChanges } from './changes/erase-moved.ts';
 import type { StoreStats } from './contract/store.ts';
 import type { Timestamp } from './contract/transaction.ts';
+import { msOfTimestamp } from './format/timestamp.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
 import { ReadView } from './mvcc/read-views.ts';
@@ -73,6 +74,22 @@ export class ShardStore {
     await context.splits.disowned.pending;
     await context.searchIndexes.expunge();
     return undefined;
+  }
+
+  /** Deletes the rows that a namespace's dropped and rewritten collections have left. The result is that of `eraseMoved`. */
+  async eraseDropped(namespace: string, redaction: Redaction): Promise<number | undefined> {
+    const { context } = this;
+    const { isLeading } = context.pipeline;
+    const dropped = context.views.current.catalog.dropped.filter(
+      ({ info, historyStart }) =>
+        info.namespace === namespace && msOfTimestamp(historyStart) <= redaction.untilMs,
+    );
+    if (!(await this.#checkpointer.droppedRows.erase(dropped))) return 0;
+    const ids = dropped.map(({ info }) => info.id);
+    return (
+      (await eraseEvents(context, ids, isLeading)) ??
+      (await redactResponses(context, redaction, isLeading))
+    );
   }
 
   /** Gives later reads a new engine snapshot, and waits until the earlier ones, which keep deleted data, are released. */

@@ -6,6 +6,7 @@ const smallValues: Record<keyof Thresholds, readonly [number, ...number[]]> = {
   stagedItems: [1, 7, 100],
   stagedRowsMin: [1, 7, 100],
   partialRowBytesMax: [0, 20],
+  copiedInPartsRowsMin: [1, 10],
   loadedRowsMin: [1, 4, 20],
   scannedShareMin: [0, 2],
   checkedTogetherMin: [1, 3],

@@ -195,8 +195,17 @@ export class BackupService {
     return all.filter(({ type }) => this.#types.some(({ name }) => name === type)) as BackupJob[];
   }
 
+  /** Names the chains of this cluster that have backups from before a time. */
+  async chainsBefore(timeMs: number, signal: AbortSignal): Promise<string[]> {
+    if (this.#deps.openRepository === undefined) return [];
+    const [source, chains] = await Promise.all([this.source(), this.repository(signal).list()]);
+    return chains.flatMap((each) =>
+      each.source === source && each.from_ms <= timeMs ? each.name : [],
+    );
+  }
+
   /** Takes an incremental backup now if backups are scheduled, and ignores a failure. */
-  async #flush(signal: AbortSignal): Promise<void> {
+  async flush(signal: AbortSignal): Promise<void> {
     if ((await this.#store.read())?.schedule !== undefined)
       await this.#scheduledIncremental(signal);
   }
@@ -347,7 +356,7 @@ export class BackupService {
       report({ phase: 'writing', done, total });
     // The previous chain must reach the start of the new one, or the time between them cannot be restored.
     const manifest = await takeFull({ ...deps, onProgress }, async () => {
-      await this.#flush(signal);
+      await this.flush(signal);
       return this.source();
     });
     // Wait for the incremental backup that may be running, because its verdict concerns the previous chain.
@@ -379,7 +388,7 @@ export class BackupService {
     save,
     report,
   }: JobAttempt<RestoreRequest, RestoreCheckpoint>): Promise<JobOutcome> {
-    if (checkpoint === undefined) await this.#flush(signal);
+    if (checkpoint === undefined) await this.flush(signal);
     const plan = await this.repository(signal).plan(
       checkpoint === undefined
         ? {

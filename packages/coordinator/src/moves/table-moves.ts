@@ -70,11 +70,13 @@ export async function* moveTables(
     await deps.snapshots.refreshMap();
     const { map } = deps.snapshots;
     const catalog = deps.catalog();
-    // A table stays where it is if its namespace has been co-located before it could leave.
+    // A table stays where it is if it has got a shard key, or its namespace has been co-located, before it could leave.
     const pending = catalog
       .all()
       .filter((each) => homes.has(each.originId ?? each.id) && each.home !== goalOf(each))
-      .filter(({ namespace }) => !catalog.isColocated(namespace));
+      .filter(
+        ({ namespace, shardKey }) => shardKey === undefined && !catalog.isColocated(namespace),
+      );
     const first = pending.find(({ home }) => home === transitHome) ?? pending[0];
     if (first === undefined) {
       for (const move of movesToReturnTransit(map)) yield* moveRange(move);

@@ -9,9 +9,11 @@ import {
   type ShardStore,
 } from '@themisdb/storage';
 import {
+  beingChanged,
   encodeStep,
   entriesOfStep,
   needlessGlobalIndex,
+  onlineCopyOf,
   type SchemaStep,
 } from '@themisdb/storage/catalog';
 import { followsCatalog, schemaChanged } from '@themisdb/storage/participant';
@@ -72,6 +74,8 @@ export class SchemaCommitter {
     const { env, shards, first } = this.#deps;
     const base = first.context.views.current.catalog;
     this.mustAdmit(step, base);
+    for (const { info } of step.type === 'collection' ? entriesOfStep(step) : [])
+      if (onlineCopyOf(base, info.id) !== undefined) throw beingChanged(info);
     const reachable = new Map<number, Shard>([...shards, [1, first.participant]]);
     const holder = new LockHolder({ env, shards: reachable }, { isRestartable: true });
     try {

@@ -3,30 +3,31 @@ import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import { packRuns } from '@themisdb/kv';
 import type { Uuid } from '@themisdb/protocol';
 import {
+  indexOfFormerUrn,
+  regions,
+  type ColumnPath,
+  type CountedReach,
   type EdgeLists,
   type EdgeRequest,
-  type LinkValueOf,
-  type CountedReach,
-  type ReachRequest,
-  type LocalIndex,
-  type ColumnPath,
-  type RunContent,
-  type SearchHit,
-  type MeasureScope,
-  type SearchRequest,
-  type PlainFilter,
-  type PointRange,
-  type PointTotals,
-  type Points,
-  type PointsOrTotals,
   type FragmentReads,
   type IndexEntry,
   type IndexRange,
+  type LinkValueOf,
+  type LocalIndex,
+  type MeasureScope,
   type NodeRows,
+  type PlainFilter,
+  type PointRange,
+  type Points,
+  type PointsOrTotals,
+  type PointTotals,
+  type ReachRequest,
+  type RunContent,
   type ScanRequest,
+  type SearchHit,
+  type SearchRequest,
   type StoredRecord,
   type TableReader,
-  regions,
 } from '@themisdb/storage';
 import type { ReadSet } from '@themisdb/storage/commit';
 import { sentFileBytes } from '@themisdb/storage/format';
@@ -35,6 +36,7 @@ import * as asOf from './as-of.ts';
 import { partOf } from './bulk/loader.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
 import { readEdges, shardWithLists } from './edges.ts';
+import { presentUuid } from './former-urns.ts';
 import { runOnShards } from './fragments.ts';
 import { scanColumns } from './read-columns.ts';
 import { readPoints, readTotals } from './read-points.ts';
@@ -79,6 +81,12 @@ export class StoreTableReader implements TableReader {
   }
 
   get(uuid: Uuid): Awaitable<StoredRecord | undefined> {
+    const index = indexOfFormerUrn(this.#table, uuid);
+    if (index === undefined) return this.#get(uuid);
+    return presentUuid(this.#state, this.#table, index, uuid).then((present) => this.#get(present));
+  }
+
+  #get(uuid: Uuid): Awaitable<StoredRecord | undefined> {
     try {
       this.#state.mustBeOpen();
       return this.#state.reads.asOf === undefined
@@ -90,6 +98,10 @@ export class StoreTableReader implements TableReader {
   }
 
   getMany(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]> {
+    if (this.#table.shardKey !== undefined && names.some((name) => this.#isFormer(name)))
+      return Promise.all(
+        names.map(async (name) => this.get(typeof name === 'string' ? name : name.uuid)),
+      );
     return rejecting(() => {
       this.#state.mustBeOpen();
       return this.#state.reads.asOf === undefined
@@ -104,6 +116,10 @@ export class StoreTableReader implements TableReader {
             ),
           );
     });
+  }
+
+  #isFormer(name: Uuid | IndexEntry): boolean {
+    return typeof name === 'string' && indexOfFormerUrn(this.#table, name) !== undefined;
   }
 
   fetch(entry: IndexEntry): Awaitable<StoredRecord | undefined> {

@@ -1,44 +1,43 @@
-import {
-  attribute,
-  isThemisError,
-  makeObject,
-  retentionNowMs,
-  thresholds,
-  type Awaitable,
-  type ValueObject,
-} from '@themisdb/base';
-import { columnRules, convertValue, referenceValidator, schemaRule } from '@themisdb/models';
-import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
+import { retentionNowMs, type Awaitable } from '@themisdb/base';
+import { checkEncryptedNames, columnRules, referenceValidator, schemaRule } from '@themisdb/models';
+import { stringifyJson, themisError } from '@themisdb/protocol';
 import { checkRowExpression, renameAttributes } from '@themisdb/planner';
 import { rowExpressionCompiler } from '@themisdb/query';
 import {
-  shownNameOf,
-  hasServerKeys,
-  parseAttributePath,
-  tokensAt,
   type CollectionInfo,
+  type CollectionSpec,
   type ForeignKeySpec,
+  hasServerKeys,
+  holdsData,
+  isTemporary,
+  type Migration,
+  parseAttributePath,
+  shownNameOf,
   type SqlDefinition,
+  tokensAt,
+  type TrailingCopy,
 } from '@themisdb/catalog';
 import {
+  compileRules,
   isKnownToHold,
-  OffendingRow,
   oldestKept,
   runTransaction,
   type CollectionRules,
-  type Loader,
+  type Store,
   type StoredRecord,
   type Transaction,
   type WriteOrigin,
-  compileRules,
 } from '@themisdb/storage';
 import { mustBeAllowed } from '../access/permission.ts';
+import { checkIndexFields } from '../lookup/check-expressions.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { Session } from '../session/session.ts';
 import { planChange, type ChangePlan, type CollectionChange } from './collection-change.ts';
 import { tokenKeysOf } from '../encryption/keyrings.ts';
 import { mustKeepDependents } from './dependents.ts';
-import { PartialRewrite } from './partial-rewrite.ts';
+import { mustAllowEncryption } from './encryption-change.ts';
+import { plaintextOf, refusalOf, RowConversion } from './row-conversion.ts';
+import { loadCopy, OnlineCopy, pauseChange } from './table-copy.ts';
 
 /**
  * Converts and validates the existing rows when a collection is altered. The session's schema transaction
@@ -49,27 +48,35 @@ export class Alteration {
   readonly #old: CollectionInfo;
   readonly #plan: ChangePlan;
   readonly #origin: WriteOrigin;
-  /** The generated columns of SQL keep their values, which can stem from other settings or an earlier function. */
-  readonly #keptGenerated: ReadonlySet<string>;
+  readonly #isValidation: boolean;
 
   /** @throws UNKNOWN_COLUMN, INVALID_FIELD, COLLECTION_IN_USE */
   constructor(session: Session, old: CollectionInfo, change: CollectionChange) {
     this.#session = session;
     this.#old = old;
     this.#plan = planChange(old, change);
-    this.#keptGenerated = new Set(
-      old.columns
-        ?.filter(({ generated, sql }) => generated !== undefined && sql?.expression !== undefined)
-        .flatMap(({ name }) => this.#plan.kept.get(name) ?? []),
-    );
+    this.#isValidation = change.sql?.isValidation === true;
     this.#origin = change.sql?.origin ?? { writer: session.caller };
+    const catalogs = { whole: session.schema.catalog(), visible: session.catalog };
     // SQL makes this check itself, because it can cascade.
     if (change.sql === undefined)
       mustKeepDependents(
         old,
         { columns: this.#plan.spec.columns ?? [], nameAfter: (name) => this.#plan.kept.get(name) },
-        { whole: session.schema.catalog(), visible: session.catalog },
+        catalogs,
       );
+    if (this.#plan.encrypts) this.#mustBeEncryptable(catalogs);
+  }
+
+  #mustBeEncryptable(catalogs: Parameters<typeof mustAllowEncryption>[3]): void {
+    const old = this.#old;
+    const { spec, kept, keptIndexes } = this.#plan;
+    checkEncryptedNames(spec);
+    mustAllowEncryption(old, spec, kept, catalogs);
+    const { columns, encryption } = spec;
+    for (const index of keptIndexes.values())
+      if (spec.sql?.indexes?.every(({ fields }) => fields.join() !== index.fields.join()) !== false)
+        checkIndexFields({ ...old, columns, encryption }, index);
   }
 
   /** Returns the new definition. After an error, nothing has changed. */
@@ -85,17 +92,7 @@ export class Alteration {
       rewrites,
     } = this.#plan;
     database.checkSpec(namespace, declared);
-    // Data keys are bound to the name of their collection, so the rewritten copy needs a new keyring.
-    const keyring =
-      rewrites &&
-      hasServerKeys(declared) &&
-      database.cipher.keyrings.make(
-        { namespace, name: declared.name },
-        { namespace, encryption: declared.encryption },
-      );
-    const spec = keyring
-      ? { ...declared, encryption: { ...declared.encryption!, keyring } }
-      : declared;
+    const spec = rewrites && hasServerKeys(declared) ? this.#withNewKeys(declared) : declared;
     if (!rewrites) await this.#removeExpiredPoints();
     const checksRows = this.#hasUnprovenRowRules();
     const checksKeys = declared.foreignKeys?.some((key) => this.#isUnproven(key)) === true;
@@ -114,12 +111,12 @@ export class Alteration {
       throw themisError('INVALID_INDEX', {
         message: `the keys of ${shownNameOf(this.#old)} are being rotated; add the unique constraint afterwards, or use CREATE UNIQUE INDEX CONCURRENTLY`,
       });
-    const prepare = async (target: CollectionInfo): Promise<void> => {
+    const prepare: Migration['prepare'] = async (target, follow) => {
       const rules = this.#columnRules(target);
       if (rewrites)
         await (target.model === 'timeseries'
           ? this.#copyPoints(target)
-          : this.#copy(target, rules));
+          : this.#copy(target, rules, follow));
       if (checksRows) await this.#checkRows(target, rules);
       if (checksKeys) await this.#checkReferences(target);
     };
@@ -131,8 +128,35 @@ export class Alteration {
       keptColumns: kept,
       changedColumns: changed,
       rewrites,
+      canFollow: rewrites && (await this.#canFollow()),
+      isValidation: this.#isValidation,
       prepare: rewrites || needsCheck ? prepare : undefined,
     });
+  }
+
+  /** Data keys are bound to the name of their collection, so a rewritten copy needs a new keyring. */
+  #withNewKeys(spec: CollectionSpec): CollectionSpec {
+    const { database, namespace } = this.#session;
+    const { encryption } = this.#old;
+    const original = encryption && { namespace, encryption };
+    const made = database.cipher.keyrings.make({ namespace, name: spec.name }, original);
+    const needsPurge = this.#plan.encrypts || encryption?.keyring?.needsPurge === true;
+    const keyring = { ...made, ...(needsPurge && { needsPurge }) };
+    return { ...spec, encryption: { ...spec.encryption!, keyring } };
+  }
+
+  /** An empty table is changed at once. A row whose new key cannot be computed twice could not be found in the copy. */
+  async #canFollow(): Promise<boolean> {
+    const old = this.#old;
+    const { changesKeys, conversions } = this.#plan;
+    const { database, schemaTransaction } = this.#session;
+    const schema = schemaTransaction!.schema!;
+    if (!schema.isOnline || schema.hasChanged(old.id) || isTemporary(old.name)) return false;
+    if (old.model === 'timeseries' || !holdsData(old)) return false;
+    if (changesKeys && [...(conversions?.values() ?? [])].some(({ isStable }) => isStable !== true))
+      return false;
+    if ((old.sql?.partitioning ?? old.sql?.partitionOf) !== undefined) return true;
+    return (await inSnapshot(database.store, (each) => each.reader(old).count())) > 0;
   }
 
   /**
@@ -155,12 +179,13 @@ export class Alteration {
     );
   }
 
-  /** Whether a foreign key is new or has a changed column. A rewrite can also change the targets of one within its table. */
+  /** Whether a foreign key is new or has a changed column. New keys can also change the targets of one within its table. */
   #isUnproven(key: ForeignKeySpec): boolean {
     if (key.isNotValid === true) return false;
-    const { spec, rewrites, kept, changed } = this.#plan;
+    const { spec, changesKeys, kept, changed } = this.#plan;
+    const { collection, column = '_key' } = key.references;
     return (
-      (rewrites && key.references.collection === spec.name) ||
+      (changesKeys && collection === spec.name && column === '_key') ||
       !isKnownToHold(key, this.#old, { spec, keptColumns: kept, changedColumns: changed })
     );
   }
@@ -188,29 +213,30 @@ export class Alteration {
     const sql = target.sql && { ...target.sql, checks: this.#unprovenChecks() };
     const compile = rowExpressionCompiler(this.#session.database.env);
     const columns = target.columns?.map((column) =>
-      this.#keptGenerated.has(column.name) ? { ...column, generated: undefined } : column,
+      this.#plan.keptGenerated.has(column.name) ? { ...column, generated: undefined } : column,
     );
     return columns && compileRules(columnRules({ ...target, sql }, columns, compile));
   }
 
-  /** Visits all entities in batches. The caller's deadline cancels the change. */
+  /** Visits all entities in batches. */
   async #scan(
     collection: CollectionInfo,
     visit: (transaction: Transaction, rows: readonly StoredRecord[]) => Awaitable<void>,
   ): Promise<void> {
-    const { database, caller, schemaTransaction } = this.#session;
-    const transaction = schemaTransaction!;
-    await transaction.schema!.refresh();
-    const defaults = this.#plan.spec.columns?.map((column) => column.default ?? null) ?? [];
-    const addedBytes = stringifyJson(defaults).length;
-    for await (const rows of inSmallBatches(transaction.reader(collection).scan(), {
-      addedBytes,
-    })) {
-      await visit(transaction, rows);
-      await database.env.timers.yield();
-      database.mustBeOpen();
-      caller.checkDeadline();
-    }
+    const { database, schemaTransaction } = this.#session;
+    const own = schemaTransaction!;
+    const scan = async (transaction: Transaction): Promise<void> => {
+      for await (const rows of inSmallBatches(transaction.reader(collection).scan())) {
+        await visit(transaction, rows);
+        await pauseChange(this.#session);
+      }
+    };
+    await own.schema!.refresh();
+    if (!this.#isValidation) return await scan(own);
+    // The writers continue, so the reads must be of one snapshot.
+    if (own.writes === 0 && !own.schema!.hasChanges) return await inSnapshot(database.store, scan);
+    await own.pin();
+    await scan(own);
   }
 
   #copyPoints(target: CollectionInfo): Promise<void> {
@@ -224,84 +250,23 @@ export class Alteration {
     });
   }
 
-  async #copy(target: CollectionInfo, rules: CollectionRules | undefined): Promise<void> {
-    const { database, schemaTransaction } = this.#session;
-    if ((await schemaTransaction!.reader(this.#old).count()) === 0) return;
-    const context = { operation: 'insert', origin: this.#origin } as const;
-    const partial = PartialRewrite.tryCreate(this.#old, this.#plan, rules);
-    const add = async (loader: Loader, rows: readonly StoredRecord[]): Promise<void> => {
-      for (const row of rows) {
-        const isPartial = partial !== undefined && row.byteLength <= thresholds.partialRowBytesMax;
-        const inputs = isPartial ? partial.inputsOf(row) : this.#plaintext(this.#old, row);
-        const converted = makeObject();
-        for (const [name, conversion] of this.#plan.conversions ?? []) {
-          const value = conversion.compute(inputs);
-          converted[name] = value instanceof Promise ? await value : value;
-        }
-        try {
-          const computed = isPartial
-            ? partial.tryPrepare(inputs, converted, this.#origin)
-            : undefined;
-          const copying = computed !== undefined && loader.addRewritten(row, computed);
-          if (copying instanceof Promise ? await copying : copying) continue;
-          const old = isPartial ? this.#plaintext(this.#old, row) : inputs;
-          const document = Object.assign(makeObject(), this.#converted(old), converted);
-          await loader.add(rules?.prepare(document, context) ?? document, 0);
-        } catch (error) {
-          throw this.#refusal(error, this.#plaintext(this.#old, row));
-        }
-      }
-    };
-    await runTransaction(database.store, { isolation: 'snapshot' }, async (transaction) => {
-      const loader = transaction.writer(target).beginLoad({
-        rewrites: partial?.source,
-        refusal: (error, _, document) => this.#refusal(error, document),
-      });
-      try {
-        await this.#scan(this.#old, (_, rows) => add(loader, rows));
-        await loader.finish();
-      } finally {
-        await loader.close();
-      }
-    });
-  }
-
-  /** Returns the stored attributes of an entity, decrypted. */
-  #plaintext(collection: CollectionInfo, row: StoredRecord): ValueObject {
-    const document = makeObject();
-    for (const [name, value] of Object.entries(row.document()))
-      if (name !== '_id' && name !== '_rev' && name !== '_urn') document[name] = value;
-    return hasServerKeys(collection)
-      ? this.#session.database.cipher.decrypt(collection, row.uuid, document)
-      : document;
-  }
-
-  #converted(document: ValueObject): ValueObject {
-    const {
-      kept,
-      spec: { columns, sql },
-    } = this.#plan;
-    // When a collection gets columns for the first time, no attribute is dropped. The rules reject
-    // any attribute that the columns do not declare.
-    if (columns === undefined || this.#old.columns === undefined) return document;
-    const row = makeObject();
-    const ends = sql === undefined || this.#old.type === 'edge' ? ['_from', '_to'] : [];
-    // The `_key` is recomputed from the primary key.
-    for (const name of [...(sql?.primaryKey ? [] : ['_key']), ...ends])
-      if (Object.hasOwn(document, name)) row[name] = document[name]!;
-    for (const [name, value] of this.#plan.missingValues) row[name] = value;
-    for (const [from, to] of kept) row[to] = attribute(document, from);
-    for (const column of columns) {
-      const { name, generated } = column;
-      if (Object.hasOwn(row, name))
-        row[name] =
-          generated !== undefined && !this.#keptGenerated.has(name)
-            ? null
-            : column.sql
-              ? row[name]!
-              : convertValue(row[name]!, column);
+  async #copy(
+    target: CollectionInfo,
+    rules: CollectionRules | undefined,
+    follow: ((copy: TrailingCopy) => void) | undefined,
+  ): Promise<void> {
+    const session = this.#session;
+    const [old, plan, origin] = [this.#old, this.#plan, this.#origin];
+    if (old.sql?.partitioning !== undefined) return;
+    const { cipher } = session.database;
+    const conversion = new RowConversion({ old, target, plan, rules, origin, cipher });
+    if (follow === undefined) {
+      await session.schemaTransaction!.schema!.refresh();
+      return await loadCopy(session, conversion, session.schemaTransaction!);
     }
-    return row;
+    const copy = new OnlineCopy(session, conversion);
+    follow(copy);
+    await copy.load();
   }
 
   #checkRows(target: CollectionInfo, ofColumns: CollectionRules | undefined): Promise<void> {
@@ -313,12 +278,12 @@ export class Alteration {
     ];
     return this.#scan(target, (_, rows) => {
       for (const row of rows) {
-        const before = this.#plaintext(target, row);
+        const before = plaintextOf(this.#session.database.cipher, target, row);
         const context = { operation: 'update', before, origin } as const;
         try {
           rules.reduce((document, each) => each?.prepare(document, context) ?? document, before);
         } catch (error) {
-          throw this.#refusal(error, row.document());
+          throw refusalOf(this.#old, error, row.document());
         }
       }
     });
@@ -328,7 +293,8 @@ export class Alteration {
     const findViolation = referenceValidator(target, (key) => this.#isUnproven(key));
     return this.#scan(target, async (transaction, rows) => {
       const violation = await findViolation(transaction, rows);
-      if (violation !== undefined) throw this.#refusal(violation.error, violation.row.document());
+      if (violation !== undefined)
+        throw refusalOf(this.#old, violation.error, violation.row.document());
     });
   }
 
@@ -359,21 +325,18 @@ export class Alteration {
     series: StoredRecord,
     points: Record<'times' | 'values', readonly number[]>,
   ): Promise<void> {
-    const { _key, ...tags } = this.#plaintext(collection, series);
+    const { _key, ...tags } = plaintextOf(this.#session.database.cipher, collection, series);
     const { store } = this.#session.database;
     await runTransaction(store, {}, (transaction) =>
       transaction.writer(collection).putPoints([{ tags, ...points, isVerbatim: true }]),
     );
   }
+}
 
-  /** Adds the key of the offending entity to an error. */
-  #refusal(error: unknown, document: ValueObject): unknown {
-    if (!isThemisError(error) || error.retryable) return error;
-    const key = document['_key'];
-    return themisError(error.code as ErrorCode, {
-      message: `${shownNameOf(this.#old)} was not changed, because of the entity with the key ${JSON.stringify(key)}: ${error.message}`,
-      details: { ...error.details, key },
-      cause: new OffendingRow(document),
-    });
-  }
+async function inSnapshot<Result>(
+  store: Store,
+  read: (snapshot: Transaction) => Promise<Result>,
+): Promise<Result> {
+  const snapshot = await store.beginSnapshot({ readOnly: true });
+  return await read(snapshot).finally(() => snapshot.rollback());
 }

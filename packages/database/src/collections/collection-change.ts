@@ -1,24 +1,28 @@
 import { withDigits, type Awaitable, type Value, type ValueObject } from '@themisdb/base';
 import { convertValue, mustHaveColumn, tryStored } from '@themisdb/models';
-import { columnTypeText, isWideDecimal, otherAttributes, themisError } from '@themisdb/protocol';
+import { columnTypeText, isWideDecimal, themisError } from '@themisdb/protocol';
 import { checkRowExpression, renameAttributes } from '@themisdb/planner';
 import { columnIndexes, slotsMax, withRenamedTarget, type WriteOrigin } from '@themisdb/storage';
 import {
-  shownNameOf,
-  encryptionOf,
-  parseAttributePath,
   type CollectionInfo,
   type CollectionSpec,
   type ColumnSpec,
+  declaredFields,
+  encryptionOf,
   type EncryptionSpec,
   type IndexInfo,
   type IndexSpec,
-  type SchemaSpec,
-  type SqlDefinition,
   isCompiled,
+  isDeepEqual,
+  parseAttributePath,
+  type SchemaSpec,
+  shownNameOf,
+  type SqlDefinition,
 } from '@themisdb/catalog';
+import { encryptedIndex } from '../encryption/encrypted-index.ts';
 import { attributesOfField } from '../lookup/check-expressions.ts';
 import { indexSpecOf, specOf } from './declarations.ts';
+import { encryptionAfter, withEncrypted } from './encryption-change.ts';
 
 /**
  * Changes to a collection. An omitted property is left unchanged, and null removes it. Columns are dropped,
@@ -40,6 +44,8 @@ export interface CollectionChange {
   readonly addForeignKeys?: CollectionSpec['foreignKeys'];
   readonly schema?: SchemaSpec | null | undefined;
   readonly retention?: string | null | undefined;
+  /** The attributes that the server is to encrypt, beside those that it does already, by their new names. */
+  readonly encryption?: Pick<EncryptionSpec, 'fields' | 'keys'> | undefined;
   /** Set if the change comes from SQL. */
   readonly sql?: SqlChange | undefined;
 }
@@ -48,6 +54,8 @@ export interface CollectionChange {
 export interface Conversion {
   /** The columns of the old row that `compute` needs. */
   readonly reads: readonly string[];
+  /** Whether it is known to give a row the same value each time. */
+  readonly isStable?: boolean | undefined;
   compute(row: ValueObject): Awaitable<Value>;
 }
 
@@ -61,6 +69,12 @@ export interface SqlChange {
   readonly missingValues?: ReadonlyMap<string, Value>;
   /** The session for which the checks are evaluated. */
   readonly origin?: WriteOrigin;
+  /** For a table that has none yet. */
+  readonly shardKey?: string | undefined;
+  /** Indexes that the table gains, beside those of its definition. */
+  readonly addIndexes?: readonly IndexSpec[] | undefined;
+  /** See `Migration`. */
+  readonly isValidation?: boolean | undefined;
 }
 
 type Removable = 'precision' | 'scale' | 'defaultExpression' | 'generated';
@@ -83,6 +97,13 @@ export interface ChangePlan {
   readonly changed: ReadonlySet<string>;
   /** Whether the change requires rewriting the stored rows. */
   readonly rewrites: boolean;
+  readonly getsShardKey: boolean;
+  /** Whether it encrypts further attributes, or changes how some can be searched. */
+  readonly encrypts: boolean;
+  /** Whether a row can have another `_key` afterwards. */
+  readonly changesKeys: boolean;
+  /** The generated columns of SQL keep their values, which can stem from other settings or an earlier function. */
+  readonly keptGenerated: ReadonlySet<string>;
   readonly conversions: SqlChange['conversions'];
 }
 
@@ -110,6 +131,9 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
     ?.filter(({ column }) => !isDropped(column))
     .map((key) => withRenamedTarget({ ...key, column: renamed(key.column) }, old.name, name, kept));
   const { foreignKeys = keptKeys, addForeignKeys } = change;
+  const keptEncryption = old.encryption && encryptionAfter(old.encryption, isDropped, renamed);
+  const encryption = withEncrypted(keptEncryption, change.encryption);
+  const encrypts = !isDeepEqual(encryption?.fields, keptEncryption?.fields);
   const spec: CollectionSpec = {
     ...specOf(old),
     name,
@@ -119,15 +143,18 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
     schema: schema ?? undefined,
     retention: retention ?? undefined,
     sql: sql?.definition ?? old.sql,
-    shardKey: old.shardKey && renamed(old.shardKey),
-    encryption: old.encryption && encryptionAfter(old.encryption, isDropped, renamed),
+    shardKey: old.shardKey === undefined ? sql?.shardKey : renamed(old.shardKey),
+    encryption,
   };
-  const { changedColumns: alsoChanged = [], conversions } = sql ?? {};
+  const getsShardKey = old.shardKey === undefined && spec.shardKey !== undefined;
+  const { conversions, addIndexes = [] } = sql ?? {};
+  const alsoChanged = [...(sql?.changedColumns ?? []), ...(getsShardKey ? ['_key'] : [])];
   const changed = new Set([...changedColumns(old, spec, kept), ...alsoChanged]);
   const keptNames = new Set(kept.values());
   const added = (columns ?? []).filter((column) => !keptNames.has(column.name));
   const missingValues = missingValuesOf(added, sql?.missingValues);
   const rewrites =
+    encrypts ||
     // Data keys and ciphertexts are bound to the name of their collection.
     (name !== old.name && old.encryption !== undefined) ||
     alsoChanged.length + (conversions?.size ?? 0) > 0 ||
@@ -151,7 +178,14 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
         each.fields.join() === index.fields.join(),
     );
   const indexes = old.indexes.flatMap((index) =>
-    isImplied(index) ? [] : (keptIndexes.get(index.id) ?? []),
+    isImplied(index) || !keptIndexes.has(index.id)
+      ? []
+      : encrypts
+        ? encryptedIndex(
+            spec,
+            withRenamedColumns({ ...index, fields: declaredFields(old, index) }, renamed),
+          )
+        : keptIndexes.get(index.id)!,
   );
   const wanted = columnIndexes(spec);
   // An implied index is named after its column.
@@ -165,12 +199,22 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
   }
   return {
     spec,
-    indexes: [...indexes, ...wanted],
+    indexes: [...indexes, ...wanted, ...addIndexes],
     keptIndexes,
     missingValues,
     kept,
     changed,
     rewrites,
+    getsShardKey,
+    encrypts,
+    changesKeys: ['_key', ...(old.sql?.primaryKey?.columns ?? [])].some(
+      (name) => changed.has(name) || conversions?.has(renamed(name)) === true,
+    ),
+    keptGenerated: new Set(
+      old.columns
+        ?.filter((column) => column.generated !== undefined && column.sql?.expression !== undefined)
+        .flatMap(({ name }) => kept.get(name) ?? []),
+    ),
     conversions,
   };
 }
@@ -335,21 +379,6 @@ function changesRows(
     [...missingValues.values()].some((value) => withDigits(value, 'shown') !== value) ||
     [...missingValues].some(([name, value]) => value !== null && isBound(name))
   );
-}
-
-export function encryptionAfter(
-  old: EncryptionSpec,
-  isDropped: (column: string) => boolean,
-  renamed: (column: string) => string,
-): EncryptionSpec | undefined {
-  const fields = Object.entries(old.fields).filter(
-    ([name]) => name === otherAttributes || !isDropped(name),
-  );
-  if (fields.length === 0) return undefined;
-  return {
-    ...old,
-    fields: Object.fromEntries(fields.map(([name, searches]) => [renamed(name), searches])),
-  };
 }
 
 function mustBeChangeable(

@@ -25,7 +25,7 @@ function dependentOn(collection: CollectionInfo, whole: Catalog): CollectionInfo
 }
 
 /** An error names a dependent collection only if the caller sees it. */
-function shown(other: CollectionInfo, visible: Catalog): string {
+export function shownDependent(other: CollectionInfo, visible: Catalog): string {
   return visible.byId(other.id) === undefined
     ? `a ${sqlKindOf(other)}`
     : `the ${sqlKindOf(other)} ${shownNameOf(other)}`;
@@ -40,7 +40,7 @@ export function mustKeepDependents(
   const [broken] = brokenBy(table, change, whole);
   if (broken === undefined) return;
   const { entry, part, column } = broken;
-  const user = `${part.kind === 'policy' ? 'a policy of ' : ''}${shown(entry, visible)}`;
+  const user = `${part.kind === 'policy' ? 'a policy of ' : ''}${shownDependent(entry, visible)}`;
   throw themisError('COLLECTION_IN_USE', {
     message: `${shownNameOf(table)} cannot be changed in this way, because ${user} depends on ${column === undefined ? 'its columns' : `the column ${column}`}; drop that first`,
     details: { namespace: table.namespace, collection: table.name },
@@ -59,7 +59,7 @@ export function mustHaveNoDependents(
   const other = dependentOn(collection, whole);
   if (other === undefined) return;
   throw themisError('COLLECTION_IN_USE', {
-    message: `${shownNameOf(collection)} cannot be dropped or renamed, because ${shown(other, visible)} depends on it; drop that first, or use DROP or ALTER in SQL`,
+    message: `${shownNameOf(collection)} cannot be dropped or renamed, because ${shownDependent(other, visible)} depends on it; drop that first, or use DROP or ALTER in SQL`,
     details: { namespace, collection: name },
   });
 }

@@ -31,8 +31,8 @@ export class PartialRewrite {
     rules: CollectionRules | undefined,
   ): PartialRewrite | undefined {
     const { kept, changed, conversions, missingValues, spec } = plan;
-    if (rules === undefined || !hasOnly(rules, partialRuleKinds) || old.encryption !== undefined)
-      return undefined;
+    const isEncrypted = (old.encryption ?? spec.encryption) !== undefined;
+    if (rules === undefined || !hasOnly(rules, partialRuleKinds) || isEncrypted) return undefined;
     const unchanged = new Map(
       [...kept]
         .filter(([from, to]) => !changed.has(from) && conversions?.has(to) !== true)

@@ -33,6 +33,12 @@ interface Rotation {
   readonly name: string;
 }
 
+export interface PlaintextPurge {
+  readonly namespace: string;
+  /** Their ids. */
+  readonly keyrings: readonly string[];
+}
+
 /** Rotates and destroys the data keys of a namespace. It is also the type of the jobs that re-encrypt. */
 export class KeyManager implements JobType<Rotation> {
   readonly name = 'rotation';
@@ -83,6 +89,23 @@ export class KeyManager implements JobType<Rotation> {
         wrapped: '',
         state: 'destroyed',
       }));
+  }
+
+  /** Returns, for each namespace that has some, the keyrings whose earlier plaintext is still in the files. */
+  pendingPurges(): PlaintextPurge[] {
+    const byNamespace = new Map<string, string[]>();
+    for (const { namespace, encryption } of this.collections())
+      if (encryption?.keyring?.needsPurge === true)
+        byNamespace.set(namespace, [...(byNamespace.get(namespace) ?? []), encryption.keyring.id]);
+    return Array.from(byNamespace, ([namespace, keyrings]) => ({ namespace, keyrings }));
+  }
+
+  async endPurge({ keyrings }: PlaintextPurge): Promise<void> {
+    for (const { id } of this.collections())
+      await this.#change(id, (current) => {
+        const { needsPurge, ...keyring } = keyringOf(current);
+        return needsPurge && keyrings.includes(keyring.id) ? keyring : undefined;
+      });
   }
 
   describe({ name }: Rotation): string {
@@ -151,15 +174,13 @@ export class KeyManager implements JobType<Rotation> {
     onProgress: (done: number) => void,
   ): Promise<void> {
     if (!(await rewriteStale(this.#database, collection, onProgress))) return;
-    const ready = {
-      ...keyring,
-      state: 'ready',
-      tokenKeys: tokenKeysOf(collection).slice(-1),
-    } as const;
+    const tokenKeys = tokenKeysOf(collection).slice(-1);
     // K3: if the keys were rotated again during the pass, `wrapped` differs and the state stays
     // `rewriting`.
     await this.#change(collection.id, ({ encryption }) =>
-      encryption?.keyring?.wrapped === keyring.wrapped ? ready : undefined,
+      encryption?.keyring?.wrapped === keyring.wrapped
+        ? { ...encryption.keyring, state: 'ready', tokenKeys }
+        : undefined,
     );
   }
 }

@@ -79,7 +79,7 @@ export class Keyrings {
   rotated(collection: CollectionInfo): Keyring {
     const cipher = this.#unwrap(collection);
     const { keyCount, isFull } = cipher;
-    const { id, version: previous } = keyringOf(collection);
+    const { id, version: previous, needsPurge } = keyringOf(collection);
     assert(keyCount === previous, 'K1: a keyring has lost a key');
     if (isFull) {
       throw themisError('LIMIT_EXCEEDED', {
@@ -96,6 +96,7 @@ export class Keyrings {
       version,
       tokenKeys: [...tokenKeysOf(collection), version],
       state: 'rewriting',
+      ...(needsPurge && { needsPurge }),
     };
   }
 

@@ -32,7 +32,8 @@ export interface JobType<Request = unknown, Checkpoint = unknown> {
   readonly isConcurrent?: boolean;
   /** Set if the job cannot be cancelled. */
   readonly whyUncancellable?: string;
-  describe(request: Request): string;
+  /** @param result Given once the job is done. */
+  describe(request: Request, result?: unknown): string;
   /** All that the description names. A job without subjects is shown only to the observers of all namespaces. */
   subjectsOf?(request: Request): readonly JobSubject[];
   /** Returns the unfinished work that the catalog declares. Its jobs are retried for as long as it stays there. */

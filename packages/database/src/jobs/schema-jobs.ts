@@ -4,10 +4,11 @@
 import type { Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
+  entryWithOid,
   publicVersionOf,
+  withUnfinishedIndexes,
   type CollectionInfo,
   type IndexInfo,
-  withUnfinishedIndexes,
 } from '@themisdb/catalog';
 import type { Store, CatalogView } from '@themisdb/storage';
 import type { JobType } from './job-registry.ts';
@@ -27,6 +28,13 @@ const pollMs = 250;
 
 function migratingIn(store: Store): readonly CollectionInfo[] {
   return (store.catalog() as CatalogView).migrating;
+}
+
+/** Returns a locked table itself, and for a hidden copy the table that it is going to replace. */
+function sourceOf(migrating: CollectionInfo, store: Store): CollectionInfo | undefined {
+  const { state, originId, namespace, oid } = migrating;
+  if (state === 'locked') return migrating;
+  return originId === undefined ? undefined : entryWithOid(store.catalog(), namespace, oid);
 }
 
 export function indexBuilds({ env, store }: SchemaJobDeps): JobType<Subject> {
@@ -73,23 +81,23 @@ export function migrations({
     migratingIn(store).filter((each) => (each.originId ?? each.id) === originId);
   const isRunning = ({ id, version }: Subject & { readonly version: number }): boolean => {
     const table = store.catalog().byId(id);
-    return table?.state === 'locked' && publicVersionOf(table) === version;
+    if (table === undefined || publicVersionOf(table) !== version) return false;
+    return table.state === 'locked' || familyOf(table.originId ?? id).length > 0;
   };
   return {
     name: 'migration',
     isConcurrent: true,
-    describe: ({ name }) =>
-      `validate, index or rewrite ${withShownName(name, store.catalog())}, while its writers wait`,
+    describe: ({ name }) => `validate, index or rewrite ${withShownName(name, store.catalog())}`,
     subjectsOf: tableSubjectsOf,
     pending: () =>
-      migratingIn(store)
-        .filter(({ state }) => state === 'locked')
-        .map((table) => ({
+      [...new Set(migratingIn(store).flatMap((each) => sourceOf(each, store) ?? []))].map(
+        (table) => ({
           id: table.id,
           name: `${table.namespace}/${table.name}`,
           originId: table.originId ?? table.id,
           version: publicVersionOf(table),
-        })),
+        }),
+      ),
     async resume({ job: { request }, signal, report }) {
       while (isRunning(request)) {
         const copy = familyOf(request.originId).findLast(({ state }) => state === 'hidden');

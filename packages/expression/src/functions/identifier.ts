@@ -1,12 +1,15 @@
-import { attribute, isObject, makeObject, utf8Encode, type Value } from '@themisdb/base';
+import { attribute, isArray, isObject, makeObject, utf8Encode, type Value } from '@themisdb/base';
 import { hasCode } from '@themisdb/base';
 import {
   keyBytesMax,
   looksLikeUrn,
   parseUrn,
   splitEntityId,
+  uuidNamespaceOf,
+  uuidOfPlainKey,
   type EntityId,
 } from '@themisdb/protocol';
+import { keyOfPrimaryKey } from '@themisdb/storage';
 import type { AqlFunction } from './contract.ts';
 import { define1, define2, wrongType } from './define.ts';
 
@@ -76,6 +79,16 @@ export const identifierFunctions: readonly AqlFunction[] = [
         return wrongType(context, 'IS_SAME_COLLECTION');
       }
       return first === second;
+    },
+  ),
+  define2(
+    'PLAIN_UUID(namespace, key) → string',
+    'The uuid in the URN of an entity without a shard key. The key is a _key, or an array of the values of a primary key.',
+    (namespace, given, context) => {
+      const key = isArray(given) ? keyOfPrimaryKey(given, -1) : given;
+      if (typeof namespace !== 'string' || typeof key !== 'string')
+        return wrongType(context, 'PLAIN_UUID');
+      return uuidOfPlainKey(uuidNamespaceOf(namespace), key);
     },
   ),
   define1('IS_KEY(value) → bool', 'Whether the value is a valid document _key.', (value) => {

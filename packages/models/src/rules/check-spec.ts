@@ -119,7 +119,7 @@ function checkEncryption(spec: CollectionSpec): void {
     throw invalid('encryption', `${refused[0]} cannot be encrypted: ${refused[1]}`);
 }
 
-/** For a new collection. A misspelled name would leave the intended column in plaintext. */
+/** For newly encrypted attributes. A misspelled name would leave the intended column in plaintext. */
 export function checkEncryptedNames({ encryption, columns, schema }: CollectionSpec): void {
   const { properties, additionalProperties, patternProperties } = schema?.rule ?? {};
   const isClosed = additionalProperties === false && patternProperties === undefined;

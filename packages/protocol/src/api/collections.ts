@@ -23,6 +23,8 @@ export interface CollectionChangeBody {
   readonly addForeignKeys?: readonly ForeignKeyBody[];
   readonly schema?: SchemaBody | null;
   readonly retention?: string | null;
+  /** The attributes that the server is to encrypt, beside those that it does already. */
+  readonly encryption?: EncryptionBody;
 }
 
 /** A collection definition: the body of POST /collections. */

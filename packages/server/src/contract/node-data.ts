@@ -65,3 +65,11 @@ export interface NodeData extends DatabaseDeps {
   purgeFiles(signal: AbortSignal): Promise<void>;
   readonly stats: { engine(): KvStats; wal(): WalStats; isCompactionPending(): Promise<boolean> };
 }
+
+/** Asks a node to purge what a namespace has dropped or rewritten until a time. */
+export interface PurgeOrder {
+  /** The id of the job that waits for it. */
+  readonly job: number;
+  readonly namespace: string;
+  readonly untilMs: number;
+}

@@ -27,6 +27,7 @@ import { FolderGuard } from '../env/folder-guard.ts';
 import type { HttpService } from './http.ts';
 import { imageOf } from './image.ts';
 import type { Lifetime } from './lifetime.ts';
+import { keepPurging } from './plaintext-purges.ts';
 import { withRoles } from './roles.ts';
 import { localMonitor, SqlSessions } from './sql-sessions.ts';
 
@@ -154,6 +155,7 @@ export async function openEngine(
   try {
     await statements.load();
     statements.keepSaving(database.closing);
+    if (hasFolder && options.rootKeys !== undefined) keepPurging(data, database);
     await access.refresh();
     if (hasFolder) untilMarked = markWhenCredentialsExist(access, env);
     // These belong to the connections of an earlier process. A full disk must not prevent the start.

@@ -102,6 +102,7 @@ import { openMirrorData } from './processes/open-mirror.ts';
 import { OwnerIds, type SharedIds } from './processes/shared-ids.ts';
 import type { OwnerServices } from './processes/owner-services.ts';
 import { OwnRevocation } from './own-revocation.ts';
+import { PlaintextPurges } from './plaintext-purges.ts';
 import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
 import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
@@ -1010,8 +1011,10 @@ function makeServices(
   const live = embedded?.live ?? new LiveQueries(database, limits);
   watchLiveQueries(metrics.registry, live);
   access.onChange((_, hasChanged) => live.invalidate(({ principal }) => hasChanged(principal)));
+  const purges = new PlaintextPurges(() => services);
+  jobs.register(purges);
   let document: string | undefined;
-  return {
+  const services: NodeServices = {
     config,
     env,
     streams: new Quota(limits.streamsMax),
@@ -1039,6 +1042,7 @@ function makeServices(
     graphql: new LazyGraphql(metrics.registry),
     liveStreams: new Map(),
     keyChanges,
+    purges,
     replication: new Replication(sql, jobs, stateStore, metrics),
     jobs,
     backups,
@@ -1061,6 +1065,7 @@ function makeServices(
     ...bugs,
     openApi: () => (document ??= JSON.stringify(openApiOf(routes, version))),
   };
+  return services;
 }
 
 function randomId({ random }: Env, bytes: number): string {

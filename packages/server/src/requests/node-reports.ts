@@ -15,6 +15,7 @@ import { z } from 'zod';
 import { lockRows, type SessionSignal, type DatabaseCounters } from '@themisdb/sql-session';
 import { auditEvents } from '@themisdb/auth';
 import { redactedSettings } from '../config/redact.ts';
+import type { PurgeOrder } from '../contract/node-data.ts';
 import {
   cancelledByUser,
   cancelStatement,
@@ -58,7 +59,9 @@ const request = z.object({
     'processMetrics',
     'usage',
     'lendSnapshot',
+    'purge',
   ]),
+  purge: z.object({ job: z.int(), namespace: z.string(), untilMs: z.number() }).optional(),
   query: z.string().optional(),
   snapshot: z.object({ name: z.string(), borrower: z.int() }).optional(),
   period: z.object({ lastMs: z.int(), stepMs: z.int() }).default({ lastMs: 0, stepMs: sampleMs }),
@@ -87,6 +90,7 @@ interface ReportArguments {
   readonly query?: string | undefined;
   /** A snapshot that a session of the process may have exported, and the process that wants to read it. */
   readonly snapshot?: { readonly name: string; readonly borrower: number } | undefined;
+  readonly purge?: PurgeOrder | undefined;
   /** The step of a recovery that the node is to perform. */
   readonly step?: unknown;
   /** The PostgreSQL connection whose statement the node is to cancel. */
@@ -137,6 +141,7 @@ interface Reports {
   readonly processMetrics: string;
   readonly usage: Pick<NodeSize, 'memory_bytes' | 'cpu'>;
   readonly lendSnapshot: readonly LentSnapshot[];
+  readonly purge: { readonly id: number; readonly isDone: boolean };
 }
 
 const hourMs = 3_600_000;
@@ -215,6 +220,10 @@ const reports: {
   },
   processMetrics: ({ metrics }) => metrics.registry.text(),
   lendSnapshot: (services, { snapshot }) => lendSnapshot(services, snapshot!),
+  purge: ({ purges, cluster }, { purge }) => ({
+    id: cluster.nodes.nodeId,
+    isDone: purges.advance(purge!),
+  }),
   counters: ({ sql }) => sql.counters.report(),
   locks: ({ sql }, { namespace }) => lockRows(sql.sessions, namespace),
   signalSession({ sql }, { session: asked }) {

@@ -32,7 +32,7 @@ import type { SqlConnections } from '../contract/sql-connections.ts';
 import type { OtlpTracer } from '../telemetry/otlp-tracer.ts';
 import type { RecentLog } from '../telemetry/recent-log.ts';
 import type { StatementStatistics } from '../telemetry/statement-statistics.ts';
-import type { NodeData } from '../contract/node-data.ts';
+import type { NodeData, PurgeOrder } from '../contract/node-data.ts';
 import type { MajorityRecovery } from '../recovery/majority-recovery.ts';
 import type { SignedRequests } from '../signed-requests/signed-requests.ts';
 import type { ServerMetrics } from '../telemetry/metrics.ts';
@@ -81,6 +81,8 @@ export interface Services extends BugHandlers {
   /** Undefined on a server without certificates, which does not require signed requests. */
   readonly signedRequests: SignedRequests | undefined;
   readonly keyChanges: KeyManager;
+  /** See `PlaintextPurges`. */
+  readonly purges: { advance(order: PurgeOrder): boolean };
   readonly replication: Replication;
   readonly jobs: JobRegistry;
   readonly recovery: MajorityRecovery;

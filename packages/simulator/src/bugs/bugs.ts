@@ -1,4 +1,5 @@
 import { bug, only, type PlantedBug } from './planted-bug.ts';
+import { rewriteBugs } from './rewrite-bugs.ts';
 import { sessionBugs } from './session-bugs.ts';
 import { programBugs } from './program-bugs.ts';
 import { replicaBugs } from './replica-bugs.ts';
@@ -590,6 +591,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...shardBugs,
   ...replicaBugs,
   ...wholeTableBugs,
+  ...rewriteBugs,
   ...sqlBugs,
   ...sessionBugs,
   ...copyBugs,

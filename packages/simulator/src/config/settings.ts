@@ -90,7 +90,8 @@ const described = {
     'SQL sessions whose functions and triggers stage their writes, beside writers of single rows',
   sqlBookings: 'SQL sessions that book periods under an exclusion constraint',
   sqlMigrations: 'SQL sessions that change the tables of the other SQL sessions',
-  sqlPlacements: 'SQL sessions that divide those tables and make them whole, if they begin whole',
+  sqlPlacements:
+    'SQL sessions that divide those tables, make them whole or give them shard keys, if they begin whole',
   wholeTables: '1 if the tables of the SQL sessions begin whole',
   slowSlicePercent: 'time slices of queries that run out, on complete servers',
 } as const;

@@ -1,14 +1,24 @@
 import type { SqlClient } from './client.ts';
 import { SqlFailure } from './connection.ts';
 
-/** Divides a table or makes it whole, which must not affect its workload. A short timeout cancels the move. */
+const changes = [
+  'placement = divided',
+  'placement = whole',
+  'placement = divided',
+  'placement = whole',
+  'shard_key = id',
+];
+
+/** Divides a table, makes it whole or gives it a shard key, which must not affect its workload. A short timeout cancels that. */
 export async function changePlacement(client: SqlClient, table: string): Promise<void> {
-  const placement = client.prng.pick(['divided', 'whole']);
+  const change = client.prng.pick(changes);
   try {
-    await client.sql(`ALTER TABLE ${table} SET (placement = ${placement})`);
-    client.cluster.marks.hit(`SQL: a table became ${placement}`);
+    await client.sql(`ALTER TABLE ${table} SET (${change})`);
+    client.cluster.marks.hit(`SQL: a table got ${change}`);
   } catch (error) {
-    // Another job is running, or a node is down.
-    if (!(error instanceof SqlFailure) || error.sqlstate !== '55000') throw error;
+    if (!(error instanceof SqlFailure)) throw error;
+    // Another job is running, a node is down, or the table has a shard key by now.
+    if (error.sqlstate !== '55000' && !error.message.includes('shard key cannot be whole'))
+      throw error;
   }
 }

@@ -55,6 +55,9 @@ export function alterStatements(
     ...alterColumns.flatMap((column) => alterColumn(table, oldColumn(column.name), column)),
     ...addColumns.map(addColumn),
     ...addForeignKeys.map((key) => addForeignKey(table, key, catalog)),
+    ...(change.encryption === undefined
+      ? []
+      : [`SET (encryption = ${literal(JSON.stringify(change.encryption), types.text)})`]),
   ];
   return [
     dropColumns.map((column) => `DROP COLUMN ${columnName(column)}`).join(', '),

@@ -49,7 +49,7 @@ import { withRevision, type ResultForRev } from '@themisdb/database';
 import { retryReasonOf } from '@themisdb/protocol';
 import type { QueryWrite } from '@themisdb/query';
 import { sqlError, sqlstateOf, type ParsedStatement, type pg } from '@themisdb/sql';
-import { formatTimestamp, type Transaction } from '@themisdb/storage';
+import { formatTimestamp, repeatInterrupted, type Transaction } from '@themisdb/storage';
 import { isImmediate } from '../ddl/run-ddl.ts';
 import { Draws } from '../system-catalog/functions/draws.ts';
 import type { Portal, SessionStatement, SqlColumns, Preparer } from './portal.ts';
@@ -304,7 +304,11 @@ export class StatementRunner {
   }
 
   /** The mode `locking`, and any mode in a borrowed transaction. */
-  *#startInBlock(portal: Portal, isForOneStatement: boolean = this.isAlone): Task<void> {
+  *#startInBlock(
+    portal: Portal,
+    isForOneStatement: boolean = this.isAlone,
+    around?: (run: () => Promise<void>) => Promise<void>,
+  ): Task<void> {
     const { block } = this.#owner;
     const { kind, isProcedural, tableScope } = portal.statement.prepared;
     yield* this.#enterBlock(portal, isForOneStatement);
@@ -320,7 +324,10 @@ export class StatementRunner {
       );
     this.#reuseDraws(portal);
     try {
-      yield* block.runClientStatement(attempt, portal.statement.prepared);
+      yield* block.runClientStatement(
+        around === undefined ? attempt : (transaction) => around(async () => attempt(transaction)),
+        portal.statement.prepared,
+      );
     } finally {
       this.#owner.sequences.reusable = undefined;
     }
@@ -359,11 +366,30 @@ export class StatementRunner {
     const turn = owner.access.admit();
     if (turn !== undefined) await turn;
     if (!isImmediate(parsed.tree, owner.catalog, this.isAlone))
-      return await perform(this.#startInBlock(portal));
+      return await (this.isAlone && 'AlterTableStmt' in parsed.tree
+        ? this.#alterAlone(portal)
+        : perform(this.#startInBlock(portal)));
     await owner.commits?.beforeEffects('immediate');
     const result = await owner.forward(parsed);
     if (result === undefined) await startIn(undefined, portal);
     else portal.start(result);
+  }
+
+  /** An ALTER TABLE that has its transaction to itself can rewrite online, and can start again after an interruption. */
+  #alterAlone(portal: Portal): Promise<void> {
+    const { access, block } = this.#owner;
+    return repeatInterrupted(access.database.env, async (isOnline, onBegin) => {
+      block.discardTransaction();
+      await block.cleanup;
+      throwIfAborted(portal.cancellation);
+      await perform(
+        this.#startInBlock(portal, true, (run) => {
+          const schema = block.transaction!.schema!;
+          onBegin(schema);
+          return isOnline ? schema.online(run) : run();
+        }),
+      );
+    });
   }
 
   /** For a statement that needs no transaction of the session. */

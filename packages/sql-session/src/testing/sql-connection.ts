@@ -77,8 +77,9 @@ export class TestConnection {
     } catch (error) {
       session.fail();
       if (!isThemisError(error)) throw new Error(text, { cause: error });
-      const { sqlstate, message, detail, context } = toSqlError(error);
+      const { sqlstate, message, detail, hint, context } = toSqlError(error);
       this.lastDetail = detail;
+      this.lastHint = hint;
       this.lastContext = context;
       this.lastMessage = message;
       return `ERROR ${sqlstate}`;
@@ -97,6 +98,7 @@ export class TestConnection {
   /** The message of the last error. */
   lastMessage = '';
   lastDetail: string | undefined;
+  lastHint: string | undefined;
   lastContext: string | undefined;
 
   /** Like `query`, but throws after an error. */

@@ -6,7 +6,7 @@ export { decodeGraphs } from './graphs.ts';
 export { builtUnder, indexedAs } from './index-info.ts';
 export { IndexKinds } from './index-kinds.ts';
 export { keyNamesOf } from './keys.ts';
-export { beingChanged } from './migrations.ts';
+export { beingChanged, onlineCopyOf } from './migrations.ts';
 export { hasPlacedEntries } from './persistent-index.ts';
 export { readsDifferently } from './row-layout.ts';
 export { SchemaChanges } from './schema-changes.ts';

@@ -11,7 +11,8 @@
 //
 // After an error, a crash or a change of leader before the commit, `recover` drops the copy and the unfinished
 // indexes and releases the locks, which restores the old definition. A change that needs neither rows nor
-// new indexes consists of step 3 alone.
+// new indexes consists of step 3 alone, and a mere validation takes no step 1. An online rewrite commits its step 1
+// only after step 2; see `OnlineRewrites`.
 //
 // Invariants:
 // M1. The rows of a locked collection do not change.
@@ -143,7 +144,8 @@ export class Migrations {
     const last = this.#publication(collection, target, migration, held);
     for (const { info } of entriesOfStep(last))
       mustNotBeMigrating(this.#deps.catalog().byId(info.id));
-    if (prepare === undefined && added.length === 0) return target;
+    if (added.length === 0 && (prepare === undefined || migration.isValidation === true))
+      return target;
     const entry = this.#next(collection, {
       state: 'locked',
       indexes: [...collection.indexes, ...added],
@@ -158,8 +160,10 @@ export class Migrations {
     collection: CollectionInfo,
     { spec, indexes: wanted, keptColumns }: Migration,
   ): Promise<CollectionInfo> {
+    const { namespace } = collection;
+    const colocatedIn = this.#deps.catalog().isColocated(namespace) ? namespace : undefined;
     const copy = await defineCollection(
-      collection,
+      spec.shardKey === undefined ? collection : { namespace, colocatedIn },
       { ...spec, oid: collection.oid, partOids: collection.partOids },
       this.#deps,
     );
@@ -248,7 +252,7 @@ export class Migrations {
   #publication(
     old: CollectionInfo,
     target: CollectionInfo,
-    { rewrites, keptColumns, changedColumns }: Migration,
+    { rewrites, isValidation, keptColumns, changedColumns }: Migration,
     held: Held,
   ): Step {
     const catalog = this.#deps.catalog();
@@ -256,7 +260,8 @@ export class Migrations {
     const related = new Map<number, CatalogEntry>();
     const keys = [...(old.foreignKeys ?? []), ...(target.foreignKeys ?? [])];
     const isSame =
-      !rewrites && JSON.stringify(old.foreignKeys) === JSON.stringify(target.foreignKeys);
+      isValidation === true ||
+      (!rewrites && JSON.stringify(old.foreignKeys) === JSON.stringify(target.foreignKeys));
     for (const parent of this.#targetsOf(old, keys))
       if (!isSame || held.has(parent.id))
         related.set(parent.id, this.#next(parent, { state: undefined }, afterChange));
@@ -431,6 +436,14 @@ function mustBeRenamable(
  */
 export function mustNotBeMigrating(collection: CollectionInfo | undefined): void {
   if (collection?.state !== undefined) throw beingChanged(collection);
+}
+
+/** Returns the hidden copy that is being filled while a collection is still written. */
+export function onlineCopyOf(catalog: CatalogView, id: number): CollectionInfo | undefined {
+  const table = catalog.byId(id);
+  if (table === undefined || table.state !== undefined) return undefined;
+  const origin = table.originId ?? id;
+  return catalog.migrating.find(({ state, originId }) => state === 'hidden' && originId === origin);
 }
 
 export function beingChanged(collection: CollectionInfo): Error {

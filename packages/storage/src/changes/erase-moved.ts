@@ -30,26 +30,46 @@ export async function eraseMovedChanges(
   ranges: readonly TokenRange[],
   isLeading: boolean,
 ): Promise<number | undefined> {
-  const { engine, keys, views, env } = context;
-  const { catalog } = views.current;
+  const { catalog } = context.views.current;
   const { owned } = catalog;
   if (owned === undefined) return undefined;
-  const isRemnant = ({ collectionId, uuid, detail }: ChangeRecord): boolean => {
-    if (uuid === undefined || !detail?.length || isErased(detail)) return false;
+  const isRemnant = ({ collectionId, uuid }: ChangeRecord): boolean => {
     const collection = catalog.entry(collectionId)?.info;
     // No reader gets the changes of a collection without a definition.
     if (collection === undefined) return true;
-    const token = ringTokenOf(collection.home, tokenOf(collection, uuid));
+    const token = ringTokenOf(collection.home, tokenOf(collection, uuid!));
     return (
       !hasToken(owned, token) && ranges.some(({ start, end }) => start <= token && token < end)
     );
   };
+  return await eraseChanges(context, isRemnant, isLeading);
+}
+
+/** Erases the rows that the change log quotes from dropped collections. The result is that of `eraseMovedChanges`. */
+export function eraseEvents(
+  context: ShardState,
+  collectionIds: readonly number[],
+  isLeading: boolean,
+): Promise<number | undefined> {
+  const ids = new Set(collectionIds);
+  const isRemnant = ({ operation, collectionId }: ChangeRecord): boolean =>
+    operation === 'event' && ids.has(collectionId);
+  return eraseChanges(context, isRemnant, isLeading);
+}
+
+/** @param isRemnant Is asked only about records that quote an entity. */
+async function eraseChanges(
+  context: ShardState,
+  isRemnant: (record: ChangeRecord) => boolean,
+  isLeading: boolean,
+): Promise<number | undefined> {
+  const { engine, keys, env } = context;
   let waitMs: number | undefined;
   const erased = ({ key, value }: KvEntry): KvEntry[] => {
     const isPage = spaceOf(key) === space.loaded;
     if (isPage && value[0] === 0) return [];
     const { timestamp, version, changes } = decodeChanges(isPage ? value.subarray(1) : value);
-    const remnants = new Set(changes.filter(isRemnant));
+    const remnants = new Set(changes.filter((each) => quotesEntity(each) && isRemnant(each)));
     if (remnants.size === 0) return [];
     const keptMs = [...remnants].some(
       ({ operation }) => operation === 'points' || operation === 'event',
@@ -73,6 +93,10 @@ export async function eraseMovedChanges(
       await (entries.length > 0 ? overwrite(context, entries) : env.timers.yield());
     }
   return waitMs;
+}
+
+function quotesEntity({ uuid, detail }: ChangeRecord): boolean {
+  return uuid !== undefined && detail !== undefined && detail.length > 0 && !isErased(detail);
 }
 
 async function overwrite({ pipeline }: ShardState, entries: readonly KvEntry[]): Promise<void> {

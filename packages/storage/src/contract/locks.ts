@@ -155,6 +155,12 @@ export interface TransactionSchema extends SchemaEditor {
    * @throws WRITE_CONFLICT if the definition is no longer `collection`, or another change is running.
    */
   migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
+  /** Runs the transaction's only statement. Its rewrites let writers continue, and lock their tables only to switch. */
+  online<Result>(statement: () => Promise<Result>): Promise<Result>;
+  /** Whether a rewrite that begins now can let writers continue. */
+  readonly isOnline: boolean;
+  /** Whether an online rewrite has begun, and nobody has cancelled it. After an interruption, it should start again. */
+  readonly mayStartAgain: boolean;
   /** Allocates consecutive oids for a definition that has to contain them, and resolves with the first. */
   takeOids(owner: Pick<CollectionInfo, 'namespace' | 'name'>, count: number): Promise<number>;
   /** Whether the transaction has created or changed the collection. */
@@ -182,7 +188,7 @@ export interface TransactionSchema extends SchemaEditor {
     layout: RowLayout | undefined,
     keptIndexes: readonly IndexInfo[],
   ): Promise<CollectionInfo>;
-  /** Makes the rows visible that `Migration.prepare` has written to its target in other transactions. */
+  /** Makes the rows visible that `Migration.prepare` has written to its target in other transactions. Online rewrites switch first. */
   refresh(): Promise<void>;
   /** Whether the transaction has created the collection. */
   isPrivate(collectionId: number): boolean;

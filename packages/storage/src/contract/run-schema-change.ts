@@ -18,7 +18,14 @@ interface SchemaSource {
 
 type SchemaWait = LockWait & { readonly namespace?: string; readonly isReplay?: boolean };
 
-const attemptsMax = 5;
+const attemptsMax = 8;
+const interruptions = [
+  'WRITE_CONFLICT',
+  'NO_LEADER',
+  'UNKNOWN_OUTCOME',
+  'SNAPSHOT_TOO_OLD',
+  'CHANGES_TRIMMED',
+] as const;
 
 /** Runs one statement, which is repeated if the catalog changes while it waits for a lock. */
 type RunStatement = <Result>(
@@ -56,25 +63,55 @@ export async function inSchemaTransaction<Result>(
   }
 }
 
+/** An attempt of a schema change that has a transaction to itself. It reports that transaction's schema to `onBegin`. */
+type Attempt<Result> = (
+  isOnline: boolean,
+  onBegin: (schema: TransactionSchema) => void,
+) => Promise<Result>;
+
 /**
- * Runs one statement in a transaction of its own. It is repeated after a conflict, as in a change of leader, unless it
- * has staged data: such work can be long, and its job may have been cancelled.
+ * Repeats a schema change whose online rewrite a change of leader or of its table has interrupted. If the change log has not
+ * reached back far enough, the next attempt makes the writers wait.
+ *
+ * @param isShort Whether an attempt that has failed without staging data should be repeated too.
  */
+export function repeatInterrupted<Result>(
+  env: Env,
+  attempt: Attempt<Result>,
+  isShort: (error: unknown) => boolean = () => false,
+): Promise<Result> {
+  let last: TransactionSchema | undefined;
+  let isOnline = true;
+  let hasCopied = false;
+  const isTransient = (error: unknown): boolean => {
+    const hasStaged = last?.hasStaged === true;
+    if (hasStaged) hasCopied = last!.mayStartAgain;
+    if (!hasCopied) return !hasStaged && isShort(error);
+    if (hasCode(error, 'CHANGES_TRIMMED')) isOnline = false;
+    return hasCode(error, ...interruptions);
+  };
+  return retry(
+    { attemptsMax, isTransient, pause: (_, count) => backOff(env, count, { base: 10, max: 250 }) },
+    () => {
+      last = undefined;
+      return attempt(isOnline, (schema) => (last = schema));
+    },
+  );
+}
+
+/** Runs one statement in a transaction of its own. It is repeated after a conflict, unless it has made writers wait for long work. */
 export function runSchemaChange<Result>(
   source: SchemaSource,
   wait: SchemaWait,
   change: (schema: TransactionSchema, transaction: Transaction) => Promise<Result>,
 ): Promise<Result> {
-  let last: TransactionSchema | undefined;
-  return retry(
-    {
-      attemptsMax,
-      isTransient: (error) => hasCode(error, 'WRITE_CONFLICT') && last?.hasStaged !== true,
-      pause: (_, attempt) => backOff(source.env, attempt, { base: 10, max: 250 }),
-    },
-    () =>
-      inSchemaTransaction(source, wait, (statement, transaction) =>
-        statement((schema) => change((last = schema), transaction)),
-      ),
-  );
+  const attempt: Attempt<Result> = (isOnline, onBegin) =>
+    inSchemaTransaction(source, wait, (statement, transaction) =>
+      statement((schema) => {
+        onBegin(schema);
+        const run = (): Promise<Result> => change(schema, transaction);
+        return isOnline ? schema.online(run) : run();
+      }),
+    );
+  return repeatInterrupted(source.env, attempt, (error) => hasCode(error, 'WRITE_CONFLICT'));
 }

@@ -23,6 +23,7 @@ export interface CheckpointOptions {
  * index.
  */
 export class Checkpointer {
+  readonly droppedRows: DroppedRows;
   readonly #context: StoreContext;
   readonly #options: CheckpointOptions;
   readonly #garbage: GarbageCollector;
@@ -48,10 +49,10 @@ export class Checkpointer {
     );
     const isMoving = (): boolean => prepared.all.some(({ changesMetadata }) => changesMetadata);
     this.#idempotency = new ExpiredIdempotencyRecords(context, isMoving);
-
+    this.droppedRows = new DroppedRows(context, isMoving);
     this.#collectors = [
       this.#garbage,
-      new DroppedRows(context, isMoving),
+      this.droppedRows,
       this.#idempotency,
       new ExpiredPoints(context),
       { run: () => context.staging.sweep() },

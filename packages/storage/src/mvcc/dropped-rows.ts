@@ -98,6 +98,25 @@ export class DroppedRows {
     await this.#deleteLost();
   }
 
+  /** Deletes the rows of dropped collections before their time. A follower only checks. Resolves with whether all are gone. */
+  async erase(entries: readonly CatalogEntry[]): Promise<boolean> {
+    const { pipeline, engine, keys } = this.#context;
+    const left: CatalogEntry[] = [];
+    const hasKeys = async (prefix: Uint8Array): Promise<boolean> => {
+      for await (const batch of engine.scan(rangeOf(prefix), { batchEntries: 1 }))
+        if (batch.length > 0) return true;
+      return false;
+    };
+    for (const entry of entries)
+      if (
+        (await hasKeys(keys.owned(space.record, entry.info.id))) ||
+        (await hasKeys(keys.owned(space.history, entry.info.id)))
+      )
+        left.push(entry);
+    if (pipeline.isLeading) await this.#delete(left, false);
+    return left.length === 0;
+  }
+
   async #deleteLost(): Promise<void> {
     const context = this.#context;
     const { keys, views, pipeline } = context;

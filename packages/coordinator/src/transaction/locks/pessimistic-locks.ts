@@ -63,9 +63,11 @@ import { leadsToSameShard, turnToShard } from '../../read/shard-reads.ts';
 import { adoptImage, exportImage, fitsImage } from './transaction-image.ts';
 import { restart } from '../../read/restart.ts';
 import { mustBeUnchanged } from '../schema/unchanged-tables.ts';
-import { SchemaTransaction, isAnnotation, type SchemaHost } from '../schema/schema-transaction.ts';
+import { isAnnotation } from '../schema/annotations.ts';
+import type { SchemaHost } from '../schema/schema-host.ts';
+import { SchemaTransaction } from '../schema/schema-transaction.ts';
 import { StatementLocks } from './statement-locks.ts';
-import { OptimisticTableLocks, tryLockAtHome } from './table-locks.ts';
+import { OptimisticTableLocks, tryLockAtHome, tryLockTables } from './table-locks.ts';
 import type { CommitExtras } from '../commit/split.ts';
 import type { Committed } from '../commit/transaction-committer.ts';
 
@@ -206,17 +208,12 @@ export class PessimisticLocks implements TransactionLocks {
         await holder.lockTable(id, 'update', { ...this.rows.wait, policy });
         return holder.mark > mark;
       },
-      tryLockTable: async (id, timeoutMs) => {
-        const { mark } = holder;
-        try {
-          await holder.lockTable(id, 'update', { ...this.rows.wait, timeoutMs });
-          return true;
-        } catch (error) {
-          if (!isLockError(error, '55P03')) throw error;
-          holder.releaseTo(mark);
-          return false;
-        }
-      },
+      tryLockTables: (ids, timeoutMs) =>
+        tryLockTables(holder, this.#deps.env.clock, ids, { ...this.rows.wait, timeoutMs }),
+      holdsTable: (id) => holder.onTable(id).length > 0,
+      wait: () => this.rows.wait,
+      awaitKey: (key) => this.#awaitKey(key, 'update'),
+      confirmLocks: async () => holder.confirm([catalogShardId]),
       lockKey: async (key, mode) => {
         this.rows.essential.add(catalogShardId);
         await holder.acquire(catalogShardId, [{ key, modes: lockModes[mode] }], this.rows.wait);
@@ -435,8 +432,9 @@ export class PessimisticLocks implements TransactionLocks {
     if (migrating !== undefined) {
       const { signal, timeoutMs } = this.rows.wait;
       retries.migrationLimit ??= new WaitLimit(env, signal, timeoutMs);
+      // If a transaction runs the migration, waiting for its table lock lets a deadlock be detected.
       // A request for a lock must not be abandoned, so it has a limit of its own.
-      await this.#awaitMigration(migrating);
+      await this.#awaitKey(tableKey(new KeySpace(catalogShardId), migrating), 'key share');
       await retries.migrationLimit.race(env.timers.sleep(migrationPollMs));
     } else if (reason === undefined) {
       if (++retries.conflicts === conflictsMax) throw error;
@@ -776,11 +774,10 @@ export class PessimisticLocks implements TransactionLocks {
     return this.#state.catalog.find(namespace, error.details['collection'] as string)?.id;
   }
 
-  /** If a transaction runs the migration, waiting for its table lock lets a deadlock be detected. */
-  async #awaitMigration(id: number): Promise<void> {
+  /** Waits for a lock on shard 1, without keeping it. */
+  async #awaitKey(key: KeyText, mode: LockMode): Promise<void> {
     const { mark } = this.#holder;
-    const key = tableKey(new KeySpace(1), id);
-    await this.#holder.acquire(1, [{ key, modes: lockModes['key share'] }], this.rows.wait);
+    await this.#holder.acquire(catalogShardId, [{ key, modes: lockModes[mode] }], this.rows.wait);
     this.#holder.releaseTo(mark);
   }
 

@@ -1,4 +1,4 @@
-import { allOrFirstError } from '@themisdb/base';
+import { allOrFirstError, type Env } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { tokenOfShardKey, type ShardMap } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
@@ -8,7 +8,12 @@ import { lockModes, type WriteBufferMark } from '@themisdb/storage/commit';
 import { rangesOfTable } from '../bulk/stage-writes.ts';
 import { type TransactionState } from '../state.ts';
 import { noCollection, tableKey } from '@themisdb/storage/participant';
-import { LockHolder, type Acquisition, type LockHolderDeps } from '../../locks/lock-holder.ts';
+import {
+  isLockError,
+  LockHolder,
+  type Acquisition,
+  type LockHolderDeps,
+} from '../../locks/lock-holder.ts';
 import { restart } from '../../read/restart.ts';
 import { ownersOf } from '../../read/shard-states.ts';
 
@@ -39,6 +44,28 @@ export async function excludeWriters(
     holder.releaseTo(mark);
     throw error;
   }
+}
+
+/** Locks tables for a schema change, within one timeout. After a refusal, the holder has none of the new locks. */
+export async function tryLockTables(
+  holder: LockHolder,
+  clock: Env['clock'],
+  ids: readonly number[],
+  wait: LockWait & { readonly timeoutMs: number },
+): Promise<{ readonly id: number; readonly error: unknown } | undefined> {
+  const { mark } = holder;
+  const endMs = clock.monotonicMs() + wait.timeoutMs;
+  for (const id of ids) {
+    const timeoutMs = Math.max(1, endMs - clock.monotonicMs());
+    try {
+      await holder.lockTable(id, 'update', { ...wait, timeoutMs });
+    } catch (error) {
+      if (!isLockError(error, '55P03')) throw error;
+      holder.releaseTo(mark);
+      return { id, error };
+    }
+  }
+  return undefined;
 }
 
 const nilUuid = '00000000-0000-0000-0000-000000000000' as Uuid;

@@ -10,15 +10,12 @@ import {
   mustBePrimary,
   publicVersionOf,
   afterInternalStep,
-  isDeepEqual,
 } from '@themisdb/catalog';
 import {
   type Erasure,
   type LockMode,
   type StagedCollection,
-  type Transaction,
   type TransactionSchema,
-  type WaitPolicy,
   type IdCounter,
   isPersistent,
   type CatalogView,
@@ -27,6 +24,7 @@ import {
   beingChanged,
   builtUnder,
   entriesOfStep,
+  onlineCopyOf,
   readsDifferently,
   SchemaChanges,
   type CatalogEntry,
@@ -36,7 +34,6 @@ import {
 import { checkInsert } from '../write/check-insert.ts';
 import { indexOwnRows } from '../bulk/index-own-rows.ts';
 import { type TransactionDeps } from '../deps.ts';
-import { type TransactionState } from '../state.ts';
 import { recordTableEvent } from '../write/record-event.ts';
 import { KeySpace, space, textRangeOf, type KeyText } from '@themisdb/storage/format';
 import { schemaChanged, tableKey } from '@themisdb/storage/participant';
@@ -44,23 +41,9 @@ import { catalogShardId } from '@themisdb/sharding';
 import type { Publication } from '../commit/split.ts';
 import { namedKey } from '../../locks/lock-holder.ts';
 import { restart } from '../../read/restart.ts';
-
-/** The services of the transaction to which the schema changes belong. */
-export interface SchemaHost {
-  readonly transaction: Transaction;
-  readonly state: TransactionState;
-  /** Resolves with false if the transaction already had the lock. */
-  lockTable(id: number, policy?: WaitPolicy): Promise<boolean>;
-  /** Waits for the lock only so long, and resolves with whether it was granted. */
-  tryLockTable(id: number, timeoutMs: number): Promise<boolean>;
-  /** Locks a key on shard 1 until the commit, and returns the grant. */
-  lockKey(key: KeyText, mode: LockMode): Promise<number>;
-  /** Locks the statement's writes so far, and validates its reads. */
-  lockAndValidate(): Promise<void>;
-  /** Moves to a snapshot that has everything that was staged. */
-  refresh(): Promise<void>;
-  checkAborted(): void;
-}
+import { isAnnotation, revokes, validates } from './annotations.ts';
+import { OnlineRewrites } from './online-rewrites.ts';
+import { type SchemaHost } from './schema-host.ts';
 
 /** A collection as the transaction sees it. */
 interface Change {
@@ -100,6 +83,7 @@ export function stagingKey(collectionId: number): KeyText {
  *   collection, and a new index of an existing table as `building`. The table itself is then `locked`, which excludes
  *   writers even after a change of leader. Staged data is written in separate transactions. A change of an empty table is
  *   not staged. Instead, each shard checks at the commit that it still has no rows of the table.
+ * - A rewrite that has the transaction to itself takes its locks only after the copying. See `OnlineRewrites`.
  *
  * After a rollback, a crash or a change of leader, the locks on shard 1 are gone, and `Migrations.recover` removes
  * whatever was staged.
@@ -119,6 +103,11 @@ export class SchemaTransaction implements TransactionSchema {
   readonly #filled: number[] = [];
   #last: { base: CatalogView; changes: unknown; staged: number; result: CatalogView } | undefined;
   #editorMade: SchemaChanges | undefined;
+  /** Set within `online`. */
+  #rewrites: OnlineRewrites | undefined;
+  /** Set during the steps of an online rewrite. */
+  #postponing: OnlineRewrites | undefined;
+  #mayStartAgain = false;
 
   constructor(deps: TransactionDeps, host: SchemaHost) {
     this.#deps = deps;
@@ -237,17 +226,66 @@ export class SchemaTransaction implements TransactionSchema {
     return this.#editor.dropIndex(collection, index);
   }
 
+  get isOnline(): boolean {
+    const rewrites = this.#rewrites;
+    if (rewrites === undefined || rewrites.hasSwitched) return false;
+    // Whoever waits for an earlier lock would wait for the copying too.
+    return rewrites.isPending || [...this.#changes.values()].every(({ original }) => !original);
+  }
+
+  get mayStartAgain(): boolean {
+    return this.#mayStartAgain;
+  }
+
+  async online<Result>(statement: () => Promise<Result>): Promise<Result> {
+    const rewrites = (this.#rewrites = new OnlineRewrites(this.#deps, this.#host));
+    try {
+      const result = await statement();
+      await this.#switchOver();
+      return result;
+    } catch (error) {
+      const mayBeCancelled = this.#mayStartAgain && hasCode(error, 'WRITE_CONFLICT');
+      const cancellation = mayBeCancelled ? await rewrites.cancellation() : undefined;
+      throw cancellation ?? error;
+    } finally {
+      this.#rewrites = undefined;
+      rewrites.close();
+    }
+  }
+
+  async #switchOver(): Promise<void> {
+    if (this.#rewrites?.isPending !== true) return;
+    this.#postponing = undefined;
+    await this.#rewrites.switchOver((tables) => this.#stage(tables));
+    await this.refresh();
+  }
+
   async migrateCollection(old: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
+    const rewrites = migration.canFollow === true && this.isOnline ? this.#rewrites : undefined;
     const prepare = async (target: CollectionInfo): Promise<void> => {
       if (migration.rewrites && (await this.#host.transaction.reader(old).count()) > 0)
         await this.#stage([target]);
       await migration.prepare!(target);
       if (migration.rewrites) await this.refresh();
     };
-    return await this.#editor.migrations.run(old, {
-      ...migration,
-      prepare: migration.prepare && prepare,
-    });
+    const prepareOnline = async (target: CollectionInfo): Promise<void> => {
+      this.#mayStartAgain = true;
+      // A partitioned table has no rows of its own.
+      if (old.sql?.partitioning === undefined) await this.#stage([target]);
+      await migration.prepare!(target, (copy) => rewrites!.follow(target, copy));
+    };
+    if (rewrites === undefined && migration.prepare !== undefined) await this.#switchOver();
+    // Other changes of the table must wait, as they would for its lock.
+    if (migration.isValidation === true) await this.dependOn([old]);
+    this.#postponing = rewrites;
+    try {
+      return await this.#editor.migrations.run(old, {
+        ...migration,
+        prepare: migration.prepare && (rewrites === undefined ? prepare : prepareOnline),
+      });
+    } finally {
+      this.#postponing = undefined;
+    }
   }
 
   /** Replaces the collection by an empty one. The caller is responsible for the foreign keys to it. */
@@ -286,6 +324,7 @@ export class SchemaTransaction implements TransactionSchema {
   }
 
   async refresh(): Promise<void> {
+    await this.#switchOver();
     if (!this.hasStaged) return;
     await this.#host.lockAndValidate();
     await this.#host.refresh();
@@ -409,6 +448,10 @@ export class SchemaTransaction implements TransactionSchema {
     assert(step.type === 'collection', 'a transaction changes only collections');
     if (this.#host.state.options.isReplay !== true)
       mustBePrimary(this.#deps.catalog(), { ...step.entry.info, state: undefined });
+    const needsNoLock = ({ info }: CatalogEntry): boolean =>
+      this.hasChanged(info.id) || this.catalog().byId(info.id) === undefined;
+    if (this.#postponing === undefined && !entriesOfStep(step).every(needsNoLock))
+      await this.#switchOver();
     const changes = new Map(this.#changes);
     for (const entry of entriesOfStep(step)) {
       const isShared = await this.#sparesWriters(entry);
@@ -441,6 +484,10 @@ export class SchemaTransaction implements TransactionSchema {
       );
     });
     if (stored.length === 0) return;
+    const postponing = this.#postponing;
+    if (postponing !== undefined)
+      return stored.forEach(({ info }) => postponing.postponeMark(info.id));
+    await this.#switchOver();
     const { info } = step.entry;
     if (!(await this.#needsNoStaging(info)))
       return await this.#stage(stored.map((each) => each.info));
@@ -484,9 +531,11 @@ export class SchemaTransaction implements TransactionSchema {
       !isAnnotation(before, info)
     )
       return false;
-    if (info.sql?.kind === 'sequence' || this.hasChanged(info.id)) return true;
+    if (info.sql?.kind === 'sequence' || validates(before, info) || this.hasChanged(info.id))
+      return true;
     return (
-      revokes(before.access, info.access) && !(await this.#host.tryLockTable(info.id, revokeWaitMs))
+      revokes(before, info) &&
+      (await this.#host.tryLockTables([info.id], revokeWaitMs)) !== undefined
     );
   }
 
@@ -519,7 +568,9 @@ export class SchemaTransaction implements TransactionSchema {
     if (original === undefined) return undefined;
     const { schemaCommitter, shards } = this.#deps;
     if (this.#rechecked.size === 0) await schemaCommitter.mustBeAvailable(shards.keys());
+    if (!isShared) await this.#awaitRewrite(id);
     if (isShared) await this.#host.lockKey(namedKey(`annotation ${id}`), 'update');
+    else if (this.#postponing !== undefined) this.#postponing.postponeLock(original.info);
     else if (await this.#host.lockTable(id)) this.#rechecked.delete(id);
     await this.#deps.syncCatalog();
     if (this.#deps.catalog().entry(id)?.info.schemaVersion !== original.info.schemaVersion)
@@ -535,6 +586,13 @@ export class SchemaTransaction implements TransactionSchema {
       );
     if (differ(seen, changed)) throw restart('schema changed');
     return original;
+  }
+
+  /** Lets the online rewrite of another transaction finish. That could not if this one has a lock on the table already. */
+  async #awaitRewrite(id: number): Promise<void> {
+    const copy = onlineCopyOf(this.#deps.catalog(), id);
+    if (copy !== undefined && !this.#staged.has(copy.id) && !this.#host.holdsTable(id))
+      await this.#host.awaitKey(stagingKey(copy.id));
   }
 
   /** Commits as much of the definitions as is needed to write their data outside the transaction. */
@@ -632,39 +690,6 @@ function eventOf(before: CollectionInfo, after: CollectionInfo): Clearing['chang
 
 function newIndexes(wanted: CollectionInfo, known: CollectionInfo): IndexInfo[] {
   return wanted.indexes.filter(({ id }) => !known.indexes.some((index) => index.id === id));
-}
-
-/** Whether two definitions differ in their grants, their comments or the name of a sequence, and in nothing else. */
-export function isAnnotation(before: CollectionInfo, after: CollectionInfo): boolean {
-  const isSequence = before.sql?.kind === 'sequence';
-  const annotationsOf = ({ access, name, sql }: CollectionInfo): unknown[] => [
-    access,
-    sql?.comment,
-    isSequence && name,
-  ];
-  const restOf = (info: CollectionInfo): object => ({
-    ...info,
-    access: undefined,
-    partOids: undefined,
-    schemaVersion: undefined,
-    publicVersion: undefined,
-    ...(isSequence && { name: undefined }),
-    sql: {
-      ...info.sql,
-      comment: undefined,
-      ...(isSequence && { name: undefined, schema: undefined }),
-    },
-  });
-  return (
-    !isDeepEqual(annotationsOf(before), annotationsOf(after)) &&
-    isDeepEqual(restOf(before), restOf(after))
-  );
-}
-
-function revokes(before: CollectionInfo['access'], after: CollectionInfo['access']): boolean {
-  const count = (access: CollectionInfo['access']): number =>
-    (access?.grants ?? []).reduce((sum, { privileges }) => sum + privileges.length, 0);
-  return count(after) < count(before);
 }
 
 /** Whether a table has a partition that another version of it lacks, although the catalog of that version has such a table. */

@@ -12,27 +12,29 @@ import {
 import { retryError, themisError, type Uuid } from '@themisdb/protocol';
 import { shownNameOf, mustBePrimary, type CollectionInfo } from '@themisdb/catalog';
 import {
-  runsCode,
-  type WriteEvent,
-  hasTransitionTable,
-  type SeriesWrite,
-  type SeriesWritten,
-  type CollectionRules,
   allowsBatches,
+  hasTransitionTable,
+  indexOfFormerUrn,
+  mustMatch,
+  runsCode,
+  uuidIn,
   type BatchOptions,
+  type CollectionRules,
   type EncodedRows,
   type InsertOptions,
   type PutOptions,
   type RefusedRow,
+  type SeriesWrite,
+  type SeriesWritten,
   type StatementOptions,
   type Transaction,
+  type WriteEvent,
   type WriteOptions,
   type WriteResult,
-  mustMatch,
-  uuidIn,
 } from '@themisdb/storage';
 import { RowBatch } from '@themisdb/storage/commit';
 import { insertRows, mayInsertRows } from '../bulk/insert-rows.ts';
+import { presentUuid } from '../former-urns.ts';
 import { WriteStatement } from './write-statement.ts';
 import { BufferedRecord } from '@themisdb/storage/format';
 import { storedFormOf, tryAwaitDefaults } from './new-row.ts';
@@ -150,19 +152,31 @@ export class TransactionWriter {
   *update(
     operation: 'update' | 'replace',
     table: CollectionInfo,
-    uuid: Uuid,
+    named: Uuid,
     given: ValueObject,
     options: WriteOptions = noOptions,
   ): Task<WriteResult> {
     const collection = mustNotHoldSeries(this.current(table));
+    const former = indexOfFormerUrn(collection, named);
+    const uuid = former
+      ? yield* awaited(presentUuid(this.#state, collection, former, named))
+      : named;
     const change = new RowChange(this.#state, operation, collection, options);
     const fetching = change.fetch(uuid);
     change.before = fetching instanceof Promise ? yield* awaited(fetching) : fetching;
     return yield* this.#updateFetched(change, given);
   }
 
-  *remove(given: CollectionInfo, uuid: Uuid, options: WriteOptions = noOptions): Task<WriteResult> {
+  *remove(
+    given: CollectionInfo,
+    named: Uuid,
+    options: WriteOptions = noOptions,
+  ): Task<WriteResult> {
     const collection = this.current(given);
+    const former = indexOfFormerUrn(collection, named);
+    const uuid = former
+      ? yield* awaited(presentUuid(this.#state, collection, former, named))
+      : named;
     const change = new RowChange(this.#state, 'remove', collection, options);
     const fetching = change.fetch(uuid);
     change.before = fetching instanceof Promise ? yield* awaited(fetching) : fetching;

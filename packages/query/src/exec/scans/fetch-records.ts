@@ -21,11 +21,12 @@ export async function fetchRecords(
     records.set(place.uuid, undefined);
   }
   for (const [collection, records] of wanted) {
-    const found = await run.transaction.reader(collection).getMany([...records.keys()]);
-    for (const record of found) {
+    const uuids = [...records.keys()];
+    const found = await run.transaction.reader(collection).getMany(uuids);
+    for (const [i, record] of found.entries()) {
       if (record === undefined) continue;
       run.counters.documentLookups++;
-      records.set(record.uuid, record);
+      records.set(uuids[i]!, record);
     }
   }
   return places.map((place) => place && ifAt(place, wanted.get(place.collection)!.get(place.uuid)));

@@ -240,14 +240,14 @@ export const retention: z.ZodString = z.string().meta({
     'For model timeseries: how long points are kept, as an ISO 8601 duration such as `P90D`. Default: forever.',
 });
 
-const encryption = z
+export const encryption: z.ZodType = z
   .strictObject({
     fields: z.record(z.string(), z.array(z.enum(['equality', 'prefix', 'range']))),
     keys: z.enum(['server', 'client']).optional(),
   })
   .meta({
     description:
-      'Attributes that are encrypted before they are stored, each with the kinds of index search that it supports: `{"fields": {"email": ["equality"], "*": []}}`; `*` matches all other attributes. With `"keys": "client"` the clients encrypt, and the server rejects plaintext. This setting cannot be changed later.',
+      'Attributes that are encrypted before they are stored, each with the kinds of index search that it supports: `{"fields": {"email": ["equality"], "*": []}}`; `*` matches all other attributes. With `"keys": "client"` the clients encrypt, and the server rejects plaintext. A change can add attributes, unless the clients encrypt.',
   });
 
 const collectionShape = {

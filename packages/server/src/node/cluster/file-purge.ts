@@ -1,11 +1,8 @@
-import { isThemisError } from '@themisdb/base';
 import { rangeOfSubject, type ClusterState, type Policy } from '@themisdb/cluster';
 import { redactResponse } from '@themisdb/database';
-import type { Redaction } from '@themisdb/storage';
+import type { Redaction, ShardStore } from '@themisdb/storage';
 import type { NodeData } from '../../contract/node-data.ts';
-
-/** The wait before each attempt. Meanwhile, removed replicas are discarded. */
-const delayMs = 3000;
+import { tryPurge } from '../storage/purge.ts';
 
 /**
  * Removes deleted data from this node's files when a placement policy asks for it (see `Policy.purge`). Nothing is
@@ -34,19 +31,6 @@ export class FilePurge {
 
   close(): void {
     this.#closing.abort();
-  }
-
-  /** Every replica gets its turn, because other nodes wait for the ones that lead. */
-  async #eraseMoved(): Promise<number | undefined> {
-    const waits: number[] = [];
-    const ranges = this.#pending.map(({ subject }) => rangeOfSubject(subject));
-    for (const [shard, replica] of this.#data.shards) {
-      if (!replica.status().isMember) continue;
-      await replica.awaitReadable({ type: 'strong' }, { timeoutMs: delayMs });
-      const waitMs = await replica.store.eraseMoved(ranges, this.#redactionOn(shard));
-      if (waitMs !== undefined) waits.push(waitMs);
-    }
-    return waits.length === 0 ? undefined : Math.max(...waits);
   }
 
   /**
@@ -85,31 +69,14 @@ export class FilePurge {
   }
 
   async #run(): Promise<void> {
-    const { env, shards } = this.#data;
     const { signal } = this.#closing;
     this.#isRunning = true;
-    while (this.#wantedVersion > (this.purgedVersion ?? 0)) {
+    while (this.#wantedVersion > (this.purgedVersion ?? 0) && !signal.aborted) {
       const version = this.#wantedVersion;
-      try {
-        await env.timers.sleep(delayMs, signal);
-        await this.#data.coordinator.refreshMap();
-        const waitMs = await this.#eraseMoved();
-        if (waitMs !== undefined) {
-          env.log.write('info', 'the purge waits for recent changes and responses to be erased', {
-            waitMs,
-          });
-          await env.timers.sleep(waitMs, signal);
-          continue;
-        }
-        for (const replica of shards.values()) await replica.releaseLog({ timeoutMs: delayMs });
-        await this.#data.purgeFiles(signal);
-        this.purgedVersion = version;
-        env.log.write('info', 'purged deleted data from all files', { version });
-      } catch (error) {
-        if (signal.aborted) return;
-        if (!isThemisError(error)) throw error;
-        env.log.write('warn', 'could not purge the files; retrying', { reason: error.message });
-      }
+      const ranges = this.#pending.map(({ subject }) => rangeOfSubject(subject));
+      const erase = (store: ShardStore, shard: number): Promise<number | undefined> =>
+        store.eraseMoved(ranges, this.#redactionOn(shard));
+      if (await tryPurge(this.#data, erase, signal)) this.purgedVersion = version;
     }
     this.#isRunning = false;
   }

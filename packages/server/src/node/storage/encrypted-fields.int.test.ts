@@ -1,10 +1,11 @@
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { longTest } from '@themisdb/testing/effort';
 import { until } from '@themisdb/testing/until';
+import { filesWith } from '../../testing/files-with.ts';
 import { restoreInto } from './restore.ts';
 import { startTestServer, type TestResponse, type TestServer } from '../../testing/test-server.ts';
 
@@ -239,10 +240,3 @@ test('keys that cannot be used are refused at the start', async () => {
   const failing = { 'encryption-keys-command': 'exit 3' };
   await expect(start(failing)).rejects.toThrow(/the command failed \(status 3\)/);
 });
-
-function filesWith(path: string, text: string): readonly string[] {
-  return readdirSync(path, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name))
-    .filter((file) => readFileSync(file).includes(text));
-}

@@ -164,6 +164,7 @@ async function alterDefinition(
   if (commands.length === 1 && (await tryAlterModel(table, commands[0]!, ddl))) return;
   const change = new TableChange(table, ddl);
   change.isOnly = isOnly;
+  change.isValidation = commands.every(({ subtype }) => subtype === 'AT_ValidateConstraint');
   for (const command of commands) {
     mustKeepPartitioning(change.draft, command);
     if (isOnly) mustAllowOnly(change.draft, command);

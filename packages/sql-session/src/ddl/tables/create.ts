@@ -26,6 +26,7 @@ import { addLike } from './like-clause.ts';
 import { checkedOptions, mustBeDefaultStorage, tuningOf } from './options.ts';
 import { partitioningOf } from './partition-bounds.ts';
 import { addColumnsOf, attachPartition, mustBePartitioned } from './partitions.ts';
+import { declareShardKey } from './shard-keys.ts';
 import { createSequencesOf } from './table-change.ts';
 import { columnOfType, TableDraft } from './table-draft.ts';
 import { declareModel, entityTypeOf, withOptions } from './models.ts';
@@ -56,14 +57,7 @@ async function createFrom(
   const [inherited, chosen] = [draft.encryption, encryptionOption(given)];
   draft.encryption = chosen ? withFields(chosen, inherited?.fields ?? {}) : inherited;
   const { shardKey, encryption } = draft;
-  if (shardKey !== undefined) {
-    draft.change(shardKey, { notNull: true });
-    if (!/^(text|varchar|int[248]|uuid)$/.test(draft.column(shardKey).sql!.type))
-      throw unsupported(
-        `the type of the shard key "${shardKey}"`,
-        'Choose a column of type text, varchar, uuid or an integer type.',
-      );
-  }
+  if (shardKey !== undefined) declareShardKey(draft, shardKey);
   const type = entityTypeOf(draft);
   await createSequencesOf(draft);
   const { sql, ...rest } = await draft.finish();

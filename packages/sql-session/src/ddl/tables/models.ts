@@ -227,6 +227,11 @@ export async function tryAlterModel(
     ? optionsOf(sqlTree.itemsOf(def))
     : checkedOptions(sqlTree.itemsOf(def), 'table');
   const names = [...given.keys()];
+  if (!isReset && table.columns === undefined && names.join() === 'encryption') {
+    const sql = table.sql && { definition: table.sql };
+    await ddl.collections.alter(table.name, { encryption: encryptionOption(given), sql });
+    return true;
+  }
   if (!names.every((name) => /^(retention$|graphs$|json_schema)/.test(name))) return false;
   const kept = (tableOptions(table) ?? []).map(optionPair).filter(([name]) => !given.has(name));
   const {

@@ -99,6 +99,13 @@ export function optionsAfter(
   return all.length === 0 ? undefined : all;
 }
 
+export function withoutOption(command: pg.AlterTableCmd, name: string): pg.AlterTableCmd {
+  const items = sqlTree
+    .itemsOf(command.def)
+    .filter((node) => sqlTree.nodeAs(node, 'DefElem')!.defname !== name);
+  return { ...command, def: { List: { items } } };
+}
+
 /** The tuning of a new object. */
 export function tuningOf(
   nodes: readonly pg.Node[] | undefined,

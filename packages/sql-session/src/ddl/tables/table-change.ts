@@ -1,28 +1,26 @@
 import { equalValues, type Awaitable, type Value, type ValueObject } from '@themisdb/base';
-import type { Conversion } from '@themisdb/database';
-import { domainOf, sqlColumnType, storedFrom } from '@themisdb/models';
+import { withEncrypted, type Conversion } from '@themisdb/database';
+import { sqlColumnType, storedFrom } from '@themisdb/models';
 import {
-  sqlNameOf,
-  partitionsOf,
-  referrersOf,
-  ownColumnsIn,
-  isSameColumnType,
-  keyOfStored,
   brokenBy,
-  dependentPartsOf,
-  dependentsOfIndex,
-  isCompositeOrDomain,
   type CollectionInfo,
   type ColumnSpec,
-  type ForeignKeySpec,
-  type SqlDefinition,
-  type Dependent,
   type DefinitionPart,
-  type SqlIndex,
+  type Dependent,
+  dependentPartsOf,
+  dependentsOfIndex,
+  encryptionOf,
+  type EncryptionSpec,
+  type ForeignKeySpec,
+  isSameColumnType,
+  ownColumnsIn,
+  partitionsOf,
+  referrersOf,
+  sqlNameOf,
 } from '@themisdb/catalog';
 import { defaultOfColumn, nextvalText, sqlTree, declaredColumn, castName } from '@themisdb/planner';
 import { rowExpressionCompiler } from '@themisdb/query';
-import { qualifiedName, quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import {
   columnPairsOf,
   findColumn,
@@ -32,7 +30,6 @@ import {
 } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
 import { foreignKeyName } from '../../system-catalog/names/relations.ts';
-import type { QualifiedName } from '../../system-catalog/names/stored-text.ts';
 import { optionsOf, type Ddl } from '../ddl-context.ts';
 import { dependedOn, ownedSequences, ownersOf, cannotAlter } from '../dependencies.ts';
 import { dropForeignKeys, dropOrphans } from '../drop.ts';
@@ -41,13 +38,22 @@ import { compileColumn } from './draft-compiler.ts';
 import { failBuild } from './failed-build.ts';
 import { defineSequence } from '../sequences/sequence-options.ts';
 import { changeSequence } from '../sequences/sequence-statements.ts';
-import { columnOfType, draftOf, type DraftIndex, type TableDraft } from './table-draft.ts';
+import { encryptionOption } from './json-options.ts';
+import { checkedOptions, withoutOption } from './options.ts';
+import { checkByQuery, checkExclusions } from './row-checks.ts';
+import { addShardKey, finishShardKey, prepareForShardKey, takeShardKey } from './shard-keys.ts';
+import {
+  columnOfType,
+  type DraftIndex,
+  draftOf,
+  type TableDraft,
+  uniqueIndexesOf,
+} from './table-draft.ts';
 import { changeProperty } from './table-properties.ts';
 import { isWidening } from './widening.ts';
 import { current, forPartitions, inherit, setBound } from './partition-draft.ts';
 import { boundCheck } from './partition-bounds.ts';
 import { mustBeComparable } from './foreign-key.ts';
-import { conflictQuery } from './exclusion-constraints.ts';
 
 const { itemsOf, nodeAs, nodesAs } = sqlTree;
 
@@ -84,6 +90,12 @@ export class TableChange {
   renamed: Record<string, string> = {};
   /** Whether the statement names the table with ONLY. */
   isOnly: boolean = false;
+  /** Whether the table is a partition that follows a change of its parent. */
+  isInherited: boolean = false;
+  /** Whether the statement does nothing but validate constraints. */
+  isValidation: boolean = false;
+  /** The columns that the statement encrypts. */
+  encrypted: EncryptionSpec | undefined;
   /** The old columns that go with CASCADE, which applies only to its own command. */
   readonly #cascadingColumns = new Set<string>();
   /** The indexes that go, each with whether that happens with CASCADE. */
@@ -163,9 +175,24 @@ export class TableChange {
         );
       case 'AT_SetIdentity':
         return this.#setIdentity(name, itemsOf(def));
+      case 'AT_SetRelOptions':
+        return changeProperty(draft, takeShardKey(draft, this.#takeEncryption(command)));
       default:
         return changeProperty(draft, command);
     }
+  }
+
+  /** Applies the encryption of SET (…), and returns the command without it. */
+  #takeEncryption(command: pg.AlterTableCmd): pg.AlterTableCmd {
+    const added = encryptionOption(checkedOptions(itemsOf(command.def), 'table'));
+    if (added === undefined) return command;
+    this.encrypt(added);
+    return withoutOption(command, 'encryption');
+  }
+
+  encrypt(added: EncryptionSpec): void {
+    this.draft.encryption = withEncrypted(this.draft.encryption, added);
+    this.encrypted = withEncrypted(this.encrypted, added);
   }
 
   /** The triggers and generated columns that read a column of their own table. */
@@ -365,7 +392,7 @@ export class TableChange {
       !isGenerated && findColumn(old, name) !== undefined && !this.#conversions.has(before.name);
     if (isKept && isWidening(before, draft.column(name)) && this.#isPlainCast(using, name)) return;
     const value = using ?? { ColumnRef: { fields: [{ String: { sval: name } }] } };
-    const { text } = draft.compile(
+    const { text, isVolatile } = draft.compile(
       value,
       { kind: 'transform expression', column: draft.column(name) },
       old,
@@ -375,7 +402,7 @@ export class TableChange {
         'a function of the session in USING',
         'Change the type first, and then update the rows.',
       );
-    const convert = this.#evaluator(text);
+    const convert = { ...this.#evaluator(text), isStable: !isVolatile };
     this.#conversions.set(before.name, isGenerated ? this.#asGenerated(name, convert) : convert);
     this.#changed.add(before.name);
     this.#retyped.add(before.name);
@@ -392,7 +419,7 @@ export class TableChange {
         'Drop the column, and add it again.',
       );
     };
-    return { reads: [...convert.reads, ...generate.reads], compute };
+    return { ...convert, reads: [...convert.reads, ...generate.reads], compute };
   }
 
   /** Whether USING is absent, or only casts the column to its new type, as migration tools write it. */
@@ -461,18 +488,25 @@ export class TableChange {
     const conversions = [...this.#conversions].filter(([name]) =>
       columns.some((column) => column.name === name),
     );
+    const shardKey = old.shardKey === undefined ? draft.shardKey : undefined;
+    const addIndexes =
+      shardKey === undefined ? [] : await prepareForShardKey(draft, sql, this.#changed);
     const referring = await this.#suspendReferences(columns);
     const altering = ddl.collections.alter(old.name, {
       dropColumns: this.#dropped,
       renameColumns: this.renamed,
       columns,
       foreignKeys,
+      encryption: this.encrypted,
       sql: {
         definition: sql,
         changedColumns: [...this.#changed, ...(isRekeyed ? ['_key'] : [])],
         missingValues,
         conversions: new Map(conversions),
         origin: this.#origin,
+        shardKey,
+        addIndexes,
+        isValidation: this.isValidation,
       },
     });
     await altering.catch((error: unknown) => failBuild(error, { ...old, columns, sql }));
@@ -491,25 +525,11 @@ export class TableChange {
     if (sql.partitioning !== undefined && checksDependents) await changePartitions(old, this);
     if (checksDependents) await this.#releaseSequences(sequences);
     await dropOrphans(sequences, ddl);
-    if (checksDependents) await this.#checkByQuery(columns, sql);
-    if (Object.keys(this.renamed).length === 0) await this.#checkExclusions(sql);
-  }
-
-  /** Checks the existing rows against the exclusion constraints that are new, or whose keys may have new values. */
-  async #checkExclusions({ indexes = [] }: SqlDefinition): Promise<void> {
-    const { ddl, name, schema } = this.draft;
-    const formOf = ({ fields, keys }: SqlIndex): string =>
-      [...fields, ...keys.map(({ operator }) => operator)].join();
-    const hasNewValues = this.#changed.size > 0 || this.#dropped.length > 0;
-    const checked = hasNewValues ? [] : (this.#old.sql?.indexes ?? []).map(formOf);
-    for (const index of indexes) {
-      if (index.constraint !== 'exclusion' || checked.includes(formOf(index))) continue;
-      if ((await queryLockedTable(conflictQuery(index, qualifiedName(name, schema), ddl), ddl)) > 0)
-        throw sqlError('23P01', `could not create exclusion constraint "${index.name}"`, {
-          constraint: index.name,
-          detail: 'The keys of two existing rows conflict.',
-        });
-    }
+    const affected = { changed: this.#changed, dropped: this.#dropped };
+    if (checksDependents) await checkByQuery(draft, affected, columns, sql);
+    if (Object.keys(this.renamed).length === 0) await checkExclusions(draft, affected, sql);
+    // The partitions share one switch, which the check must not bring forward.
+    if (shardKey !== undefined && !this.isInherited) await finishShardKey(draft);
   }
 
   /** A constraint that the statement has dropped and added again is a new object. Storage numbers the parts that lack an oid. */
@@ -561,46 +581,6 @@ export class TableChange {
         tables.add(from);
       }
     return tables;
-  }
-
-  /** Checks the existing rows against new domains, and against new constraints that call stored code. */
-  async #checkByQuery(columns: readonly ColumnSpec[], sql: SqlDefinition): Promise<void> {
-    const [{ ddl, name, schema }, old] = [this.draft, this.#old];
-    if (isCompositeOrDomain({ sql })) return;
-    // New values have not met the old constraints either.
-    const hasNewValues =
-      this.#changed.size > 0 || columns.some((each) => this.#dropped.includes(each.name));
-    for (const column of columns) {
-      const domain = domainOf(column);
-      if (
-        domain !== undefined &&
-        (hasNewValues ||
-          domain !== domainOf(old.columns!.find((each) => each.name === column.name)))
-      )
-        await checkColumnDomain(this.draft, column, ddl);
-    }
-    for (const { name: constraint, text, callsCode, isNotValid } of sql.checks ?? []) {
-      if (
-        callsCode !== true ||
-        isNotValid === true ||
-        (!hasNewValues &&
-          old.sql?.checks?.some(
-            (each) => keyOfStored(each.text) === keyOfStored(text) && !each.isNotValid,
-          ))
-      )
-        continue;
-      if (
-        (await queryLockedTable(
-          `SELECT FROM ${qualifiedName(name, schema)} WHERE NOT (${ddl.names.print(text)}) LIMIT 1`,
-          ddl,
-        )) > 0
-      )
-        throw sqlError(
-          '23514',
-          `check constraint "${constraint}" of relation "${name}" is violated by some row`,
-          { constraint },
-        );
-    }
   }
 
   /** Refuses a change that breaks a definition, or with CASCADE drops that definition. @throws 2BP01, 0A000 */
@@ -664,19 +644,22 @@ export class TableChange {
       after.sql!.indexes!.some(
         ({ fields, isEnforcing }) => isEnforcing && fields.join() === index.fields.join(),
       );
+    // A primary key that is extended by a new shard key leaves its foreign keys to a new unique constraint.
+    const indexes =
+      this.draft.shardKey === old.shardKey
+        ? old.indexes.filter(kept)
+        : [...old.indexes.filter(kept), ...uniqueIndexesOf(after.sql!.indexes!)];
     const isBroken = (key: ForeignKeySpec): boolean => {
       const columns = columnPairsOf(key).map(({ references }) => references);
       if (
         key.references.collection !== old.name ||
         columns[0] === '_key' ||
+        // The change is refused with a better reason.
+        columns.some((each) => encryptionOf(this.draft, each) !== undefined) ||
         Object.keys(this.renamed).length > 0
       )
         return false;
-      return !isUniqueOn(
-        { sql: after.sql, indexes: old.indexes.filter(kept) },
-        columns,
-        old.shardKey,
-      );
+      return !isUniqueOn({ sql: after.sql, indexes }, columns, old.shardKey);
     };
     const tables = referrersOf(ddl.session.schema.catalog(), old).filter(
       (other) => other.id !== old.id && other.foreignKeys?.some(isBroken),
@@ -700,25 +683,6 @@ export class TableChange {
   }
 }
 
-/** Counts the results of a query on the newest rows of a table, whose writers a schema change is holding off. */
-export async function queryLockedTable(text: string, ddl: Ddl): Promise<number> {
-  await ddl.session.schemaTransaction?.schema!.refresh();
-  return (await ddl.scope.roles.unforced(() => ddl.run(ddl.parseStored(text)))).count;
-}
-
-/** @throws 23502 or 23514 if a stored value violates the domain of its column. */
-async function checkColumnDomain(
-  table: QualifiedName,
-  column: ColumnSpec,
-  ddl: Ddl,
-): Promise<void> {
-  const { name, schema, isArray } = domainOf(column)!;
-  await queryLockedTable(
-    `SELECT count(${quoteIdentifier(columnOfAttribute(column.name))}::${qualifiedName(name, schema)}${isArray === true ? '[]' : ''}) FROM ${qualifiedName(table.name, table.schema)}`,
-    ddl,
-  );
-}
-
 /** Passes a change of a partitioned table on to its partitions. */
 async function changePartitions(before: CollectionInfo, change: TableChange): Promise<void> {
   const { ddl, sequences } = change.draft;
@@ -731,6 +695,11 @@ async function changePartitions(before: CollectionInfo, change: TableChange): Pr
         'Create a sequence, and use DEFAULT nextval(…).',
       );
     const own = new TableChange(table, ddl);
+    own.isInherited = true;
+    own.isValidation = change.isValidation;
+    if (parent.shardKey !== undefined && before.shardKey === undefined)
+      addShardKey(own.draft, parent.shardKey);
+    if (change.encrypted !== undefined) own.encrypt(change.encrypted);
     if (!change.isOnly) for (const command of forPartitions(change.commands)) own.apply(command);
     inherit(own.draft, parent, before, change.isOnly);
     setBound(own.draft, boundCheck(bound, parent, ddl));

@@ -24,8 +24,12 @@ import { columnPairsOf, findColumn } from '@themisdb/storage';
 import {
   type CollectionInfo,
   type ColumnSpec,
+  type Definition,
+  dependentPartsOf,
   type EncryptionSpec,
   type ForeignKeySpec,
+  mapBindings,
+  ownColumnsIn,
   type SqlCheck,
   type SqlColumn,
   type SqlComment,
@@ -33,12 +37,8 @@ import {
   type SqlIndex,
   type SqlSequence,
   type StoredSql,
-  withStoredSql,
-  type Definition,
-  ownColumnsIn,
-  mapBindings,
-  dependentPartsOf,
   withOwnTable,
+  withStoredSql,
 } from '@themisdb/catalog';
 import { encryptionAfter } from '@themisdb/database';
 import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
@@ -50,6 +50,7 @@ import { compileColumn, compileIndex, compileForeignKey } from './draft-compiler
 import { addKey } from './draft-indexes.ts';
 import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from '../sequences/sequence-options.ts';
+import { hintForShardKey } from './shard-keys.ts';
 import { columnTuningAfter } from './tuning.ts';
 import { expressionDefinition } from '../../system-catalog/functions/definitions.ts';
 import { addExclusion } from './exclusion-constraints.ts';
@@ -584,6 +585,7 @@ export class TableDraft {
       throw sqlError(
         '42P16',
         `the primary key of "${name}" must include its shard key "${shardKey}"`,
+        { hint: this.old && hintForShardKey(this, shardKey) },
       );
     for (const { column } of this.properties.partitioning?.keys ?? [])
       if (
@@ -627,13 +629,10 @@ export class TableDraft {
       indexComments: existing(this.indexComments, (each) => this.hasIndex(each)),
       constraintComments: existing(this.constraintComments, (each) => this.hasConstraint(each)),
     };
-    const stored = indexes
-      .filter(({ isEnforcing }) => isEnforcing)
-      .map(({ fields }) => ({ fields, state: 'ready', unique: true, type: 'persistent' }));
     const own = {
       sql,
       columns: this.columns,
-      indexes: [...(this.old?.indexes ?? []), ...(stored as unknown as CollectionInfo['indexes'])],
+      indexes: [...(this.old?.indexes ?? []), ...uniqueIndexesOf(indexes)],
     };
     for (const { constraint, columns } of this.#pendingKeys.splice(0)) {
       await ddl.pause();
@@ -645,6 +644,13 @@ export class TableDraft {
       sql,
     };
   }
+}
+
+/** Returns as much of the stored indexes that a definition is going to have as `isUniqueOn` needs. */
+export function uniqueIndexesOf(indexes: readonly SqlIndex[]): CollectionInfo['indexes'] {
+  return indexes
+    .filter(({ isEnforcing }) => isEnforcing)
+    .map(({ fields }) => ({ fields, state: 'ready', unique: true, type: 'persistent' })) as never;
 }
 
 /** Leaves out the comments on dropped indexes or constraints. */

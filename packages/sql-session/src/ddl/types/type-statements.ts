@@ -36,8 +36,9 @@ import {
 } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
 import { relationNameOf, type Ddl } from '../ddl-context.ts';
+import { queryLockedTable } from '../tables/row-checks.ts';
 import { mustBeNewType, targetType } from './enum-statements.ts';
-import { queryLockedTable, TableChange } from '../tables/table-change.ts';
+import { TableChange } from '../tables/table-change.ts';
 import { columnOfType, TableDraft } from '../tables/table-draft.ts';
 import { recompile, recompileBodiesNaming, recompileUsers } from '../recompile.ts';
 import { isNameOf } from '../dependencies.ts';

@@ -37,7 +37,7 @@ const summary = z
     name: z.string().meta({ description: 'The type and the number, such as `backup-7`.' }),
     type: z.string().meta({
       description:
-        '`backup`, `verify`, `restore`, `index`, `migration`, `rotation`, or a type that moves ranges.',
+        '`backup`, `verify`, `restore`, `index`, `migration`, `rotation`, `purge`, or a type that moves ranges.',
     }),
     description: z.string(),
     state: z.enum(['running', 'paused', 'stuck', 'done', 'failed', 'cancelled']),
@@ -161,7 +161,7 @@ function summaryOf(job: JobRecord, type: JobType | undefined): Listed {
     id,
     name: `${job.type}-${id}`,
     type: job.type,
-    description: type?.describe(job.request) ?? '',
+    description: type?.describe(job.request, job.result) ?? '',
     state,
     is_automatic: job.is_scheduled,
     is_cancellable: state === 'running' && type?.whyUncancellable === undefined,

@@ -26,6 +26,7 @@ import {
   collectionSpec,
   columnChanges,
   columns,
+  encryption,
   foreignKeys,
   indexResponse,
   indexSpec,
@@ -55,6 +56,7 @@ const change = z
     addForeignKeys: foreignKeys.optional(),
     schema: schemaSpec.nullable().optional(),
     retention: retention.nullable().optional(),
+    encryption: encryption.optional(),
   })
   .meta({ id: 'CollectionChange' });
 

@@ -35,8 +35,9 @@ export abstract class OutgoingCall implements Expiring {
     if (deadlineMs !== undefined) this.#step = this.host.deadlines.add(deadlineMs, this);
     if (signal === undefined) return;
     this.#signal = signal;
-    this.#onAbort = (): void => this.giveUp(signal.reason);
-    signal.addEventListener('abort', this.#onAbort);
+    // V8 allocates a function in the old generation if its literal is assigned to a property.
+    const onAbort = (): void => this.giveUp(signal.reason);
+    signal.addEventListener('abort', (this.#onAbort = onAbort));
   }
 
   get isSettled(): boolean {

@@ -1,41 +1,60 @@
 import type { Value } from '@themisdb/base';
 import type { QueryFacts, QueryResult, RunningQuery } from './types.ts';
 
+type BatchSource = Pick<RunningQuery, 'next' | 'kill' | 'close'>;
+
 /** Completes a source of batches to a running query. */
-export function runningQuery(
-  facts: () => QueryFacts,
-  source: Pick<RunningQuery, 'next' | 'kill' | 'close'>,
-): RunningQuery {
-  async function* batches(): AsyncIterableIterator<Value[]> {
-    for (let batch; (batch = await source.next()) !== undefined;) yield batch;
+export function runningQuery(facts: () => QueryFacts, source: BatchSource): RunningQuery {
+  return new BatchedQuery(facts, source);
+}
+
+/** V8 would put the getters of an object literal into the old generation, and with them the whole query. */
+class BatchedQuery implements RunningQuery {
+  readonly next: RunningQuery['next'];
+  readonly kill: RunningQuery['kill'];
+  readonly close: RunningQuery['close'];
+  readonly #facts: () => QueryFacts;
+
+  constructor(facts: () => QueryFacts, { next, kill, close }: BatchSource) {
+    this.next = next;
+    this.kill = kill;
+    this.close = close;
+    this.#facts = facts;
   }
-  return {
-    ...source,
-    batches,
-    async all() {
-      const all = [];
-      for await (const batch of batches()) all.push(batch);
-      return all.flat();
-    },
-    get state() {
-      return facts().state;
-    },
-    get stats() {
-      return facts().stats;
-    },
-    get warnings() {
-      return facts().warnings;
-    },
-    get fullCount() {
-      return facts().fullCount;
-    },
-    get profile() {
-      return facts().profile;
-    },
-    get commitTimestamp() {
-      return facts().commitTimestamp;
-    },
-  };
+
+  async *batches(): AsyncIterableIterator<Value[]> {
+    for (let batch; (batch = await this.next()) !== undefined;) yield batch;
+  }
+
+  async all(): Promise<Value[]> {
+    const all = [];
+    for await (const batch of this.batches()) all.push(batch);
+    return all.flat();
+  }
+
+  get state(): QueryFacts['state'] {
+    return this.#facts().state;
+  }
+
+  get stats(): QueryFacts['stats'] {
+    return this.#facts().stats;
+  }
+
+  get warnings(): QueryFacts['warnings'] {
+    return this.#facts().warnings;
+  }
+
+  get fullCount(): QueryFacts['fullCount'] {
+    return this.#facts().fullCount;
+  }
+
+  get profile(): QueryFacts['profile'] {
+    return this.#facts().profile;
+  }
+
+  get commitTimestamp(): QueryFacts['commitTimestamp'] {
+    return this.#facts().commitTimestamp;
+  }
 }
 
 /**

@@ -69,10 +69,12 @@ export class Call {
       stream.destroy();
     });
     stream.once('close', free);
-    this.onLogin = (principal) => {
+    // V8 allocates a function in the old generation if its literal is assigned to a property.
+    const onLogin: OnLogin = (principal) => {
       peer.onLogin?.(principal);
       free();
     };
+    this.onLogin = onLogin;
     const wake = (): void => this.#wake?.();
     stream
       .on('readable', wake)
@@ -141,7 +143,8 @@ export class Call {
     const trailers = problem === undefined ? ok : trailersOf(problem);
     this.#memory?.close();
     // The rest of the request is discarded.
-    this.#wake = () => void stream.read();
+    const discard = (): void => void stream.read();
+    this.#wake = discard;
     stream.read();
     if (this.isClosed) return;
     if (stream.headersSent)
@@ -195,11 +198,12 @@ export class Call {
       const timer = timers.after(Math.max(0, Math.ceil(endMs - clock.monotonicMs())), () =>
         resolve(false),
       );
-      this.#wake = () => {
+      const wake = (): void => {
         this.#wake = undefined;
         timer.cancel();
         resolve(true);
       };
+      this.#wake = wake;
     });
   }
 }

@@ -13,6 +13,20 @@ export function throwIfAborted(signal: Abortable | undefined): void {
   if (signal?.aborted === true) throw signal.reason;
 }
 
+/** Settles like `work`, unless the signal aborts first or already has. The work then goes on, and its failure is ignored. */
+export function unlessAborted<Result>(
+  work: Promise<Result>,
+  signal: Abortable | undefined,
+): Promise<Result> {
+  if (signal === undefined) return work;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason as Error);
+    signal.addEventListener('abort', abort);
+    if (signal.aborted) abort();
+    void work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
+  });
+}
+
 /**
  * Combines several causes of cancellation: other signals, a timeout, and direct calls of `abort`. The
  * first reason wins. Call `end` when the work is finished, to release all listeners and timers.

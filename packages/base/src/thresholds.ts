@@ -176,7 +176,7 @@ export interface Thresholds {
   readonly similarRows: number;
   /** The plans that are cached for one query text, for different parameters. */
   readonly planVariantsMax: number;
-  /** A longer SQL statement is parsed each time. */
+  /** A longer SQL statement is parsed each time. One with a thousand parameters may be eight times as long. */
   readonly cachedTextLengthMax: number;
   /** A literal becomes a parameter once so many statements of its shape have differed in it from the first. */
   readonly literalChangesMin: number;

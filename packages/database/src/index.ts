@@ -41,12 +41,7 @@ export {
   type Role,
   type RoleName,
 } from './access/roles.ts';
-export {
-  embeddedCaller,
-  unlessAborted,
-  type Caller,
-  type IdempotencyKey,
-} from './access/caller.ts';
+export { embeddedCaller, type Caller, type IdempotencyKey } from './access/caller.ts';
 export { readChanges, type ChangesFilter } from './changes/changes.ts';
 export {
   keepsStoredValues,

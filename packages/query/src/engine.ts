@@ -1,4 +1,5 @@
 import {
+  andThen,
   assert,
   InFlightList,
   isThemisError,
@@ -8,7 +9,7 @@ import {
   ThemisError,
   thresholds,
   throwIfAborted,
-  andThen,
+  unlessAborted,
   type Awaitable,
   type Holder,
   type Value,
@@ -105,6 +106,8 @@ class Engine implements QueryEngine {
   readonly #limits: QueryLimits;
   readonly #trees: SyntaxTreeCache;
   readonly #plans: PlanCache;
+  /** The plans that are being made, by `sharedKeyOf`. */
+  readonly #planning = new Map<string, Promise<Prepared>>();
   readonly #running = new InFlightList<ListedQuery>();
   readonly #scheduler: QueryScheduler;
   readonly memory: Quota;
@@ -204,13 +207,35 @@ class Engine implements QueryEngine {
   /** Planning can yield to a schema change. Nothing may yield between the check and the start of the query. */
   async #planAndLaunch(launch: Launch): Promise<QueryRun> {
     const { request, settings } = launch;
+    const key = this.#plans.sharedKeyOf(request);
+    const other = this.#planning.get(key);
+    if (other !== undefined) {
+      // That plan may fail for reasons of its own request, or not suit these parameters.
+      await unlessAborted(
+        other.catch(() => undefined),
+        request.signal,
+      );
+      const turn = this.#scheduler.admit(request.holder);
+      if (turn !== undefined) await turn;
+      const cached = this.#plans.findCached(request);
+      if (cached !== undefined) return await this.#launch(cached, launch);
+    }
     for (let attempt = 0; ; attempt++) {
       const prepared =
         attempt < slicedPlansMax
-          ? await this.#prepare(request, settings)
+          ? await this.#announce(key, this.#prepare(request, settings))
           : this.#prepareAtOnce(request);
       if (this.#plans.isCurrent(prepared, request)) return await this.#launch(prepared, launch);
     }
+  }
+
+  /** Lets other requests for the same plan wait for it. */
+  #announce(key: string, planning: Promise<Prepared>): Promise<Prepared> {
+    if (this.#planning.has(key)) return planning;
+    const forget = (): boolean => this.#planning.delete(key);
+    this.#planning.set(key, planning);
+    planning.then(forget, forget);
+    return planning;
   }
 
   /** In a cluster, this node's replica first catches up, so that a query runs on it as on a lone node. */

@@ -195,6 +195,11 @@ export class PlanCache {
     return { ast, plan, applied, executable, catalogVersion, unsampled, params: all, cached: true };
   }
 
+  /** Requests with the same key can share a plan, if it suits their parameters. */
+  sharedKeyOf(request: PlanRequest): string {
+    return forCatalog(planKey(request), this.#catalogOf(request));
+  }
+
   /** Whether the request would be planned with the same catalog now. */
   isCurrent({ catalogVersion }: Prepared, { transaction }: QueryRequest): boolean {
     return catalogVersion === (transaction?.catalog ?? this.#store.catalog()).version;

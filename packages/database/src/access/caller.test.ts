@@ -1,6 +1,7 @@
 import { getEventListeners } from 'node:events';
+import { unlessAborted } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { embeddedCaller, unlessAborted } from './caller.ts';
+import { embeddedCaller } from './caller.ts';
 import { unrestricted } from './principal.ts';
 
 test('the signal that embedded callers share does not collect listeners', () => {

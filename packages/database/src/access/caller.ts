@@ -64,17 +64,3 @@ export function embeddedCaller(
     wait: (turn) => turn,
   };
 }
-
-/** Settles like `work`, unless the signal aborts first or already has. The work then goes on, and its failure is ignored. */
-export function unlessAborted<Result>(
-  work: Promise<Result>,
-  signal: Abortable | undefined,
-): Promise<Result> {
-  if (signal === undefined) return work;
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason as Error);
-    signal.addEventListener('abort', abort);
-    if (signal.aborted) abort();
-    void work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
-}

@@ -10,11 +10,10 @@
  * S2. A client's transaction that holds locks never waits for a slot, because the statements in all slots may be waiting for that lock.
  * S3. A transaction keeps a slot only while it is open. That is read from its state, so no way of ending it can leak a slot.
  */
-import type { TimerHandle, Timers } from '@themisdb/base';
+import { unlessAborted, type TimerHandle, type Timers } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Transaction } from '@themisdb/storage';
 import type { TokenLimits } from './browsers.ts';
-import { unlessAborted } from './caller.ts';
 import { callerNameOf, type Owner } from './principal.ts';
 
 export const waitingStatementsMax = 1000;

@@ -1,4 +1,4 @@
-import { assert, type Value } from '@themisdb/base';
+import { assert, unlessAborted, type Value } from '@themisdb/base';
 import {
   mustName,
   sqlObjects,
@@ -12,7 +12,7 @@ import { retryOnConflict, validatedError, type Transaction } from '@themisdb/sto
 import type { CollectionSpec } from '@themisdb/catalog';
 import { sqlError } from '@themisdb/sql';
 import { actingAs, unrestricted } from '../access/principal.ts';
-import { embeddedCaller, unlessAborted } from '../access/caller.ts';
+import { embeddedCaller } from '../access/caller.ts';
 import { followChanges } from '../changes/changes.ts';
 import { Collections, type CreateOptions } from '../collections/collections.ts';
 import { Graphs } from '../graphs/graphs.ts';

@@ -1,8 +1,8 @@
 import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { hasCode, isThemisError, Serial, type Value } from '@themisdb/base';
+import { hasCode, isThemisError, Serial, unlessAborted, type Value } from '@themisdb/base';
 import type { ShardChannel } from '@themisdb/channel';
-import { unlessAborted, type QueryFacts } from '@themisdb/database';
+import { type QueryFacts } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { Change, ResumeToken } from '@themisdb/storage';
 import type { LocalClient } from '../contract/local-clients.ts';

@@ -1,11 +1,12 @@
 import { hash } from 'node:crypto';
 import {
   andThen,
+  BugBoundary,
   Cancellation,
   hasCode,
   isThemisError,
-  BugBoundary,
   TimeSlice,
+  unlessAborted,
   type Awaitable,
   type InvariantError,
   type Lease,
@@ -19,7 +20,6 @@ import {
   holderOf,
   restrictedError,
   takeSlot,
-  unlessAborted,
   type Authorizer,
   type Caller,
   type IdempotencyKey,

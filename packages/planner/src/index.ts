@@ -90,6 +90,8 @@ export {
   type SearchAccess,
   type SeriesEnd,
   type UnionAccess,
+  type FilterNode,
+  type LimitNode,
   type SubqueryNode,
   type WindowNode,
 } from './plan/node.ts';

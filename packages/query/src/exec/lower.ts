@@ -29,6 +29,7 @@ import { growthOf, mustAggregate, aggregatesOf } from './grouping/aggregate-code
 import { makeAnalysis } from './analysis/analyse.ts';
 import { type Chain, openResults, rowByRow } from './chain.ts';
 import { makeCountCollect, makeCollect } from './grouping/collect.ts';
+import { firstMatchOf, makeFirstOfEach } from './joins/subquery-join.ts';
 import { inputOf, takesStates } from './scans/bucket-scan.ts';
 import { makeCount } from './scans/count.ts';
 import { makeEnumerate, makeRangeEnumerate } from './enumerate.ts';
@@ -236,6 +237,25 @@ class Lowering implements LoweringTools {
     };
   }
 
+  #lowerSubqueryBody(node: SubqueryNode): Pick<SubqueryDeps, 'chain' | 'position'> {
+    const match = firstMatchOf(node);
+    if (match === undefined) {
+      const chain = this.chain(
+        node.body,
+        node.isJoinable === true,
+        node.determinedBy !== undefined,
+      );
+      return { chain, position: undefined };
+    }
+    const { filters, scan, limit, last, isSemi } = match;
+    if (isSemi) this.semiJoins.add(scan.id);
+    const position = this.layout.allocate();
+    const join = this.chain([...filters, scan], true, true);
+    const { operators, result } = this.chain([last]);
+    const first = makeFirstOfEach(limit.id, position);
+    return { chain: { operators: [...join.operators, first, ...operators], result }, position };
+  }
+
   #lower(node: Exclude<PlanNode, ReturnNode>, isConsumed: boolean): AnyOperator {
     const { layout } = this;
     switch (node.type) {
@@ -299,11 +319,7 @@ class Lowering implements LoweringTools {
         return makeAnalytic({ ...node, nodeId: node.id, inputs, registers });
       }
       case 'subquery': {
-        const chain = this.chain(
-          node.body,
-          node.isJoinable === true,
-          node.determinedBy !== undefined,
-        );
+        const { chain, position } = this.#lowerSubqueryBody(node);
         const register = layout.declare(node.variable);
         const { id: nodeId, once, modifies, isSpooled, isJoinable } = node;
         const when = node.when && this.test([node.when]);
@@ -314,6 +330,7 @@ class Lowering implements LoweringTools {
           chain,
           when,
           grouping: groupingOf(node, layout),
+          position,
           determinedBy: node.determinedBy?.map((each) => this.compile(each)),
           once,
           modifies,

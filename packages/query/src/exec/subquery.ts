@@ -3,6 +3,7 @@ import { identityKey, valueBytes, type Evaluate } from '@themisdb/expression';
 import type { Value } from '@themisdb/base';
 import type { Test } from './filter.ts';
 import { openChain, openChainOn, openChainOver, openResults, type Chain } from './chain.ts';
+import { joinSubquery } from './joins/subquery-join.ts';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Execution } from './operator.ts';
 
@@ -22,6 +23,8 @@ export interface SubqueryDeps {
   readonly isJoinable: boolean | undefined;
   /** For a correlated aggregate: the number of operators before it, and a register for the position of an outer row. */
   readonly grouping: { readonly joined: number; readonly position: number } | undefined;
+  /** Set if the chain joins many outer rows at once: a register for their positions. See subquery-join.ts. */
+  readonly position: number | undefined;
 }
 
 /**
@@ -84,11 +87,12 @@ function resultOnce(deps: SubqueryDeps, row: Row, run: Execution): Promise<Value
 }
 
 async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Execution): Batches {
-  const { register, when, chain } = deps;
+  const { register, when, chain, position } = deps;
   for await (const batch of input) {
     const held = new HeldMemory(run.memory);
     /** The rows that share a result. */
     const groups = new Map<string | Row, Row[]>();
+    const joined: Row[] = [];
     try {
       for (const row of batch) {
         if (when !== undefined && !(await run.evaluate((context) => when(row, context)))) {
@@ -99,7 +103,8 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Execution)
           row[register] = await resultOnce(deps, row, run);
           continue;
         }
-        if (deps.determinedBy === undefined)
+        if (position !== undefined) joined.push(row);
+        else if (deps.determinedBy === undefined)
           row[register] = await collectValues(deps, openChain(chain, row.slice(), run), run, held);
         else {
           const key = identityKey(deps.determinedBy.map((each) => each(row, run.context))) ?? row;
@@ -108,6 +113,8 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Execution)
         if (run.checkpoint()) await run.pause();
       }
       if (groups.size > 0) await runForGroups([...groups.values()], deps, run, held);
+      if (joined.length > 0)
+        await joinSubquery(joined, { chain, register, position: position! }, run, held);
       yield batch;
     } finally {
       held.release();

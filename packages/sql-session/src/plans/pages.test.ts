@@ -1,4 +1,5 @@
 // The statements that ORMs send for the pages of an application. Each test counts what they read or call.
+import { longTest } from '@themisdb/testing/effort';
 import { describe, expect, test, vi } from 'vitest';
 import { CommittedRecord } from '@themisdb/storage/format';
 import { withThresholds } from '@themisdb/testing';
@@ -103,6 +104,41 @@ test('a LIMIT does not hide that few rows pass an EXISTS under OR', () =>
       ORDER BY created DESC LIMIT 5`);
     expect(rowsRead).toBeLessThan(30);
   }));
+
+test('a subquery for each row changes to a set, whatever a LIMIT has promised', longTest, () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE notes (id int PRIMARY KEY, author int)',
+      'CREATE TABLE replies (id int PRIMARY KEY, note int, author int)',
+      'INSERT INTO notes SELECT i, i % 1000 FROM generate_series(1, 3000) i',
+      'INSERT INTO replies SELECT i, (i + 1) / 2, i % 1000 FROM generate_series(1, 6000) i',
+      'CREATE INDEX ON replies (note)',
+    );
+    const replies = 'SELECT FROM replies WHERE note = n.id AND author';
+    for (const [condition, ids] of [
+      [`EXISTS (${replies} = 7)`, [4, 7, 504, 1004, 1007, 1504, 2004, 2007, 2504]],
+      [`NOT EXISTS (${replies} NOT IN (1, 2))`, [1, 7, 501, 1001, 1007, 1501, 2001, 2007, 2501]],
+      [
+        `EXISTS (${replies} > n.author + 498)`,
+        [7, 499, 500, 1000, 1007, 1499, 1500, 2000, 2007, 2499, 2500, 3000],
+      ],
+      [
+        '(SELECT author FROM replies WHERE id = 2 * n.id) = n.author',
+        [7, 1000, 1007, 2000, 2007, 3000],
+      ],
+    ] as const) {
+      const page = (rows: number): string =>
+        `SELECT id FROM notes n WHERE author = 7 OR ${condition} ORDER BY id LIMIT ${rows}`;
+      await withThresholds({ programRowsMax: 0, lookedUpRowsMin: 100 }, async () => {
+        expect.soft(await sql.rows(page(20)), condition).toEqual(ids.map(String));
+        // The notes take 3,000.
+        expect.soft((await measure(page(20))).recordsFetched, condition).toBeLessThan(3300);
+        if (condition.includes('EXISTS'))
+          expect.soft((await measure(page(1))).rowsScanned, condition).toBe(0);
+      });
+    }
+  }),
+);
 
 test('EXISTS under OR has the same result if its keys do not fit into memory', async () => {
   const text = `SELECT count(*), sum(id) FROM notes n

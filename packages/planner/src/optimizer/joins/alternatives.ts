@@ -146,9 +146,10 @@ function hashSubquery(pipeline: Pipeline, at: number, context: RuleContext): Pip
     );
   if (!matches.every(isRowByRow) || variablesOfPipeline(rest).has(variable)) return undefined;
   const keys = reference(`#${context.id()}`, { start: 0, end: 0 });
-  const join = joinWithKeys(matches, keys.name, context);
-  if (join === undefined) return undefined;
-  const body = [...join, returnOf(keys, context)];
+  const [derived, ...filters] = joinWithKeys(matches, keys.name, context) ?? [];
+  if (derived?.type !== 'derived') return undefined;
+  // With keys, it is always hashed. Run for each row, it would only be a slower form of the subquery.
+  const body = [{ ...derived, keys: [] }, ...filters, returnOf(keys, context)];
   return [
     ...pipeline.slice(0, at),
     { type: 'join', id, kind: 'left', variable: match, body },

@@ -99,6 +99,7 @@ export class RemoteState implements ShardSnapshot {
 
   edges(collection: number, request: EdgeRequest): Promise<EdgeLists> {
     if (this.#copy !== undefined) return this.#copy.edges(collection, request);
+    if (request.filter !== undefined) return Promise.resolve([]);
     return this.#call('edges', { ...this.#on, collection, request });
   }
 

@@ -223,7 +223,7 @@ const linkColumn = c.struct<LinkColumn>({
   shardKeyAt: c.optional(c.float),
 });
 const edgeWeights = c.optional(c.list(c.float));
-const edgeRequest = c.struct<EdgeRequest>({
+const edgeRequest = c.struct<Omit<EdgeRequest, 'filter'>>({
   end: c.text as c.Codec<EdgeRequest['end']>,
   vertices: c.value as c.Codec<readonly string[]>,
   link: c.optional(c.struct({ _from: linkColumn, _to: linkColumn })),

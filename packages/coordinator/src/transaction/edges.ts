@@ -33,6 +33,8 @@ export async function readEdges(
   const read = (): Promise<EdgeLists> =>
     deps.indexReader.edges(state.reads.view, collection.id, request);
   if (state.readOnly && reads === undefined) return read();
+  // The edges that a filter leaves out could not be checked against the writes, nor be added to the read set.
+  if (request.filter !== undefined && (reads !== undefined || state.hasWrites)) return [];
   const { end, link, weight, vertices } = request;
   const index = collection.indexes.find((each) => isEdgeIndex(each, link?.[end].column ?? end));
   const isStaged = (visible ?? state).layers.some(

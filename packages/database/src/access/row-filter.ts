@@ -7,6 +7,7 @@
  * - An index entry that has all the deciding attributes is tested without its record.
  * - A query remembers the results, and an index scan that meets mostly hidden rows asks for the others (visible-rows.ts).
  * - If a policy compares an indexed column with some values, the rows with other values are skipped without a query.
+ * - Adjacency lists hold the deciding attributes of a compiled policy, and leave out the hidden edges.
  * - A write tests the existing row first, and the new row just before the transaction buffers it.
  */
 import { valueBytes } from '@themisdb/expression';
@@ -70,7 +71,11 @@ import {
   type Transaction,
   type WriteOptions,
   type WriteResult,
+  type CountedReach,
   type EdgeLists,
+  type EdgeRequest,
+  type LinkValueOf,
+  type ReachRequest,
   type EncodedRows,
   type TableReader,
 } from '@themisdb/storage';
@@ -744,19 +749,31 @@ export class RowFilter implements TableReader, ReadPolicy {
     return this.#count(this.#reading);
   }
 
+  /** Adjacency lists can only test a compiled policy. Without them, each edge is fetched. */
+  #underPolicy<Request extends EdgeRequest | ReachRequest>(request: Request): Request | undefined {
+    const policy = this.#deps.visibleRows()?.compiled;
+    if (policy === undefined || request.filter !== undefined) return undefined;
+    const attributes = policy.attributes.map(({ steps }) => steps[0]!);
+    return { ...request, needsRecords: true, filter: { attributes, test: policy.test } };
+  }
+
+  async edges(request: EdgeRequest, valueOf?: LinkValueOf): Promise<EdgeLists> {
+    await this.prepare();
+    const filtered = this.#underPolicy(request);
+    return filtered === undefined ? [] : await this.#all.edges(filtered, valueOf);
+  }
+
+  tryReach(request: ReachRequest): CountedReach | undefined {
+    const filtered = this.#underPolicy(request);
+    return filtered && this.#all.tryReach(filtered);
+  }
+
+  tryEdges(request: EdgeRequest): EdgeLists {
+    const filtered = this.#underPolicy(request);
+    return filtered === undefined ? [] : this.#all.tryEdges(filtered);
+  }
+
   // The following reads would pass by the policies. Their callers have other ways.
-
-  edges(): Promise<EdgeLists> {
-    return Promise.resolve([]);
-  }
-
-  tryReach(): undefined {
-    return undefined;
-  }
-
-  tryEdges(): EdgeLists {
-    return [];
-  }
 
   runOnShards(): Promise<undefined> {
     return Promise.resolve(undefined);

@@ -220,7 +220,10 @@ export class Program {
 
 function scannedUnderPolicies({ root, policyWork }: Plan): CollectionInfo[] {
   if (policyWork === undefined) return [];
-  const scanned = eachNode(root).flatMap((node) => (node.type === 'scan' ? node.collection : []));
+  const scanned = eachNode(root).flatMap((node) => {
+    if (node.type === 'traversal') return node.graph.edges.map(({ collection }) => collection);
+    return node.type === 'scan' ? node.collection : [];
+  });
   return [...new Set(scanned)].filter(({ id }) => policyWork.has(id));
 }
 

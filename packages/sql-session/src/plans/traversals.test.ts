@@ -4,7 +4,12 @@ import { sqlError } from '@themisdb/sql';
 import { withThresholds } from '@themisdb/testing';
 import { byEffort, longTest } from '@themisdb/testing/effort';
 import { TestConnection } from '../testing/sql-connection.ts';
-import { withCountingSql, withLiterals, withParameters } from '../testing/rows-read.ts';
+import {
+  countRecordReads,
+  withCountingSql,
+  withLiterals,
+  withParameters,
+} from '../testing/rows-read.ts';
 
 const graph = (vertices: number): string[] =>
   `CREATE TABLE v (id int PRIMARY KEY); INSERT INTO v SELECT generate_series(0, ${vertices - 1});
@@ -414,3 +419,76 @@ test('unusual weights and depths give the right path or an error', () =>
     );
     expect(await sql.rows("SELECT FROM traverse('e', 'v/0', NULL)")).toEqual([]);
   }));
+
+test.each([1, 4])('adjacency lists apply a policy on the edges, on %i shards', longTest, (shards) =>
+  withCountingSql(shards, async (scene) => {
+    const { sql, measure, env } = scene;
+    const reads = countRecordReads(scene);
+    await sql.rows(
+      ...graph(23),
+      'ALTER TABLE e ADD tenant int, ADD tags text[]',
+      `INSERT INTO e SELECT g / 10, g * g % 23, g % 7, nullif(g % 4, 3), ARRAY['t' || g % 3] FROM generate_series(0, 229) g`,
+      'CREATE TABLE shown (a int REFERENCES v, b int REFERENCES v, w int)',
+      'CREATE INDEX ON shown (a)',
+      'CREATE INDEX ON shown (b)',
+      'CREATE ROLE app',
+      'GRANT ALL ON e, v TO app',
+      'ALTER TABLE e ENABLE ROW LEVEL SECURITY',
+      'CREATE POLICY own ON e USING (true)',
+    );
+    const queries = [
+      "SELECT key, min(depth) FROM traverse('e', 'v/1', 1, 3) GROUP BY 1",
+      "SELECT key, depth FROM traverse('e', 'v/4', 1, 2, 'inbound')",
+      "SELECT sum((edge->>'w')::int) FROM shortest_path('e', 'v/1', 'v/18', 'outbound', 'w')",
+      'WITH RECURSIVE r (id) AS (SELECT 1 UNION SELECT b FROM r JOIN e ON a = id) SELECT * FROM r',
+    ];
+    /** Compares with a table that has only the visible edges. Returns the records that each query has read at last. */
+    const check = async (condition: string, ...changes: string[]): Promise<number[]> => {
+      await sql.rows(`ALTER POLICY own ON e USING (${condition})`, 'BEGIN', ...changes);
+      await sql.rows(
+        'DELETE FROM shown',
+        `INSERT INTO shown SELECT a, b, w FROM e WHERE ${condition}`,
+      );
+      const expected: string[] = [];
+      for (const text of queries)
+        expected.push((await measure(text.replace(/\be\b/, 'shown'))).result);
+      expect(expected.join()).not.toContain('ERROR');
+      const counts: number[] = [];
+      await sql.rows('SET ROLE app');
+      for (const programRowsMax of [4096, 0, 4096, 0]) {
+        for (const [i, text] of queries.entries()) {
+          const before = reads.count;
+          const { result, recordsFetched } = await withThresholds({ programRowsMax }, () =>
+            measure(text),
+          );
+          expect(result, `${condition}: ${text}`).toBe(expected[i]);
+          counts[i] = Math.max(recordsFetched, reads.count - before);
+        }
+        // Only the first round sees its own writes.
+        await sql.outcome('COMMIT');
+        await env.timers.sleep(1000);
+      }
+      await sql.rows('RESET ROLE');
+      return counts;
+    };
+    const mine = "tenant = current_setting('app.tenant')::int";
+    for (const [condition, ...changes] of [
+      [mine, 'SET app.tenant = 1'],
+      [mine, 'SET app.tenant = 2'],
+      [mine, 'UPDATE e SET tenant = 3 - tenant WHERE a < 9'],
+      [`${mine} OR tags && '{t1}'`],
+      ['true'],
+    ]) {
+      const [reach, paths, path, recursion] = await check(condition!, ...changes);
+      expect
+        .soft(Math.max(reach!, paths!, shards === 1 ? recursion! : 0), condition)
+        .toBeLessThanOrEqual(2);
+      // The path fetches its own edges and vertices.
+      expect.soft(path, condition).toBeLessThan(20);
+    }
+    await sql.rows('ALTER TABLE e RENAME tenant TO old', 'ALTER TABLE e ADD tenant int DEFAULT 2');
+    await check(mine, 'UPDATE e SET tenant = 1 WHERE old = 2');
+    await check('false');
+    await check("to_jsonb(e) ->> 'tenant' = '1'");
+  }),
+);

@@ -13,6 +13,15 @@ export interface EdgeRequest {
   readonly isUnordered?: boolean | undefined;
   /** Whether the edge index lacks the far end, so that the caller needs a record for each edge of a missing list. */
   readonly needsRecords?: boolean | undefined;
+  /** Selects the edges. It cannot be sent to another node, so only the replicas of this node then have lists. */
+  readonly filter?: EdgeFilter | undefined;
+}
+
+/** A condition on some attributes of an edge, such as a policy. */
+export interface EdgeFilter {
+  readonly attributes: readonly string[];
+  /** Gets the values of the attributes. If it returns undefined for an edge, its list is left out. */
+  readonly test: (values: readonly Value[]) => boolean | undefined;
 }
 
 /** A foreign key whose value determines the `_id` of a vertex. */
@@ -41,7 +50,7 @@ export interface EdgeList {
 export type EdgeLists = readonly (EdgeList | undefined)[];
 
 /** A request for the vertices near a start. */
-export interface ReachRequest extends Pick<EdgeRequest, 'link' | 'needsRecords'> {
+export interface ReachRequest extends Pick<EdgeRequest, 'link' | 'needsRecords' | 'filter'> {
   /** The `_id` of the start. */
   readonly start: string;
   /** The ends from which edges are followed: one, or both. */

@@ -135,6 +135,7 @@ async function* joinRows(
     const [outer] = asColumns(first).rows(0, 1);
     const value = await run.evaluate((context) => near(outer!, context));
     const { transaction } = run;
+    await transaction.guard?.preparePolicies(links.collection);
     const table = transaction.reader(links.collection);
     if (links.tryRead(value, table, transaction.catalog) === undefined)
       return yield* byIndex(ahead.replay());

@@ -123,6 +123,8 @@ async function* search(
   { graph, atOnce }: ReachDeps,
   { neighbours, run }: ExpanderTools,
 ): AsyncGenerator<Reached, void> {
+  const preparing = atOnce && run.transaction.guard?.preparePolicies(graph.edges[0]!.collection);
+  if (preparing !== undefined) await preparing;
   // A profile counts the reads of each frontier.
   const whole = run.profiler ? undefined : atOnce?.(run.transaction, vertex, max, edgesAtOnceMax);
   if (run.pausable.work(100 + 5 * (whole?.edgesRead ?? 0))) await run.pause();

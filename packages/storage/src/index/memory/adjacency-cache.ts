@@ -22,6 +22,7 @@ const edgesPerVertexAsked = 1000;
 const bytesPerEdge = 50;
 const bytesPerWeight = 8;
 const weightsMax = 4;
+const labelledMax = 6;
 
 /** The adjacency lists of a shard's edge collections and tables of links. Traversals can run without them. */
 export class AdjacencyCache {
@@ -49,16 +50,16 @@ export class AdjacencyCache {
     return this.#builds.size === 0;
   }
 
-  /** Returns the lists for the snapshot at log index `at`, if they are loaded. They may lack the requested weight. */
+  /** Returns the lists for the snapshot at log index `at`, if they are loaded. They may lack requested attributes. */
   find(collectionId: number, at: number, request: EdgeRequest): AdjacencyBuild | undefined {
     if (this.#isClosed) return undefined;
-    const { link, weight } = request;
+    const { link, weight, filter } = request;
     const builds = this.buildsOf(collectionId).filter(({ source }) => sameLink(source.link, link));
-    const newest = builds.at(-1);
-    const weights = newest?.source.weights ?? [];
-    const added = weight === undefined || weights.includes(weight) ? [] : [weight];
-    if (newest === undefined || (added.length > 0 && weights.length < weightsMax))
-      this.#demand(collectionId, request, [...weights, ...added], builds);
+    const known = builds.at(-1)?.source;
+    const weights = extended(known?.weights, weight === undefined ? [] : [weight], weightsMax);
+    const labelled = extended(known?.labelled, filter?.attributes, labelledMax);
+    if (weights !== known?.weights || labelled !== known.labelled)
+      this.#demand(collectionId, request, { weights, labelled }, builds);
     return builds.findLast(({ from, isLoaded }) => isLoaded && from <= at);
   }
 
@@ -66,7 +67,7 @@ export class AdjacencyCache {
   #demand(
     id: number,
     { link, vertices, needsRecords }: EdgeRequest,
-    weights: readonly string[],
+    attributes: Pick<AdjacencySource, 'weights' | 'labelled'>,
     kept: readonly AdjacencyBuild[],
   ): void {
     const { views, counters } = this.#deps;
@@ -76,13 +77,14 @@ export class AdjacencyCache {
     this.#verticesAsked.set(id, asked);
     const isUrgent = needsRecords === true && !this.#builds.has(id);
     if (!isUrgent && asked * edgesPerVertexAsked < counters.get(id)) return;
-    const source = { collection, link, weights };
+    const source = { collection, link, ...attributes };
     if (this.#deps.canSpare(this.#bytesFor(source) - bytesOf(this.buildsOf(id))))
       this.#replace(source, kept);
   }
 
-  #bytesFor({ collection: { id }, weights }: AdjacencySource): number {
-    const expected = bytesPerEdge + weights.length * bytesPerWeight;
+  #bytesFor({ collection: { id }, weights, labelled }: AdjacencySource): number {
+    const expected =
+      bytesPerEdge + (weights.length + Math.min(1, labelled.length)) * bytesPerWeight;
     return this.#deps.counters.get(id) * Math.max(expected, this.#evictedBytesPerEdge.get(id) ?? 0);
   }
 
@@ -183,6 +185,18 @@ export class AdjacencyCache {
     this.#loads = this.#loads.then(() => load);
     return build;
   }
+}
+
+/** Returns the same array unless names are missing, and there is room for them. */
+function extended(
+  known: readonly string[] = [],
+  wanted: readonly string[] = [],
+  lengthMax: number,
+): readonly string[] {
+  const missing = wanted.filter((name) => !known.includes(name));
+  return missing.length === 0 || known.length + missing.length > lengthMax
+    ? known
+    : [...known, ...missing];
 }
 
 function bytesOf(builds: readonly AdjacencyBuild[]): number {

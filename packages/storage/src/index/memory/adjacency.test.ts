@@ -17,7 +17,11 @@ function withHub(body: (lists: (idBytesMax: number) => Adjacency) => void): Prom
     const range = rangeOf(store.context.keys.owned(space.record, collection.id));
     const records = await allOf(engine.scan(range));
     body((idBytesMax) => {
-      const lists = new Adjacency({ collection, link: undefined, weights: [] }, 1, idBytesMax);
+      const lists = new Adjacency(
+        { collection, link: undefined, weights: [], labelled: [] },
+        1,
+        idBytesMax,
+      );
       for (const { key, value } of records) lists.load(key, value, Infinity);
       for (const _ of lists.finishLoad());
       return lists;

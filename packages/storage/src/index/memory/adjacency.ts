@@ -4,6 +4,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import { PathReader } from '../../format/codec/path-reader.ts';
 import type {
   CountedReach,
+  EdgeFilter,
   EdgeList,
   EdgeLists,
   EdgeRequest,
@@ -12,6 +13,7 @@ import type {
 import { ownedPrefixBytes, tokenBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import { EdgeChains } from './edge-chains.ts';
+import { EdgeLabels } from './edge-labels.ts';
 import { noVertex, type EdgeStore } from './edge-store.ts';
 import { edgeWeight, vertexId } from './edge-values.ts';
 import { LoadedSlots } from './loaded-slots.ts';
@@ -41,7 +43,13 @@ export interface AdjacencySource {
   readonly collection: CollectionInfo;
   readonly link: EdgeRequest['link'];
   readonly weights: readonly string[];
+  /** Those that filters test. */
+  readonly labelled: readonly string[];
 }
+
+/** Returns the slots that pass a filter, or undefined if it cannot decide one of them. */
+type Selection = (edges: EdgeStore, slots: number[]) => number[] | undefined;
+const everySlot: Selection = (_, slots) => slots;
 
 /**
  * In-memory adjacency lists for one edge collection, in both directions. Like a segment in memory, they are
@@ -55,6 +63,8 @@ export class Adjacency {
   readonly #loaded: PackedEdges;
   readonly #writtenSlots = new SlotTable();
   readonly #written: EdgeChains;
+  /** The label of an edge is stored like a further weight. */
+  readonly #labels: EdgeLabels;
   readonly #ids: string[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #idBytesMax: number;
@@ -62,19 +72,24 @@ export class Adjacency {
 
   /** @param expected The number of edges that will be loaded. */
   constructor(source: AdjacencySource, expected: number, idBytesMax: number = idBytesMaxDefault) {
-    const { link, weights } = source;
-    const attributes = [link?._from.column ?? '_from', link?._to.column ?? '_to', ...weights];
+    const { link, weights, labelled } = source;
+    const ends = [link?._from.column ?? '_from', link?._to.column ?? '_to'];
+    const attributes = [...ends, ...weights, ...labelled];
+    const numbers = weights.length + Math.min(1, labelled.length);
+    this.#labels = new EdgeLabels(labelled);
     this.#source = source;
     this.#idBytesMax = idBytesMax;
     this.#reader = new PathReader(attributes.map((name) => ({ steps: [name] })));
     this.#loadedSlots = new LoadedSlots(expected);
-    this.#loaded = new PackedEdges(expected, weights.length);
-    this.#written = new EdgeChains(weights.length);
+    this.#loaded = new PackedEdges(expected, numbers);
+    this.#written = new EdgeChains(numbers);
   }
 
   get bytes(): number {
     const slotBytes = this.#loadedSlots.bytes + this.#writtenSlots.bytes;
-    return slotBytes + this.#loaded.bytes + this.#written.bytes + this.#idBytes;
+    return (
+      slotBytes + this.#loaded.bytes + this.#written.bytes + this.#idBytes + this.#labels.bytes
+    );
   }
 
   /** The number of edge versions. */
@@ -131,11 +146,12 @@ export class Adjacency {
 
   /** Returns the lists that the snapshot at log index `at` sees, without the edges whose owners are in `replaced`. */
   read(
-    { end, vertices, weight, isUnordered }: EdgeRequest,
+    { end, vertices, weight, isUnordered, filter }: EdgeRequest,
     at: number,
     replaced: readonly Uint8Array[],
   ): EdgeLists {
-    if (this.isFull) return [];
+    const select = this.#selectionBy(filter);
+    if (this.isFull || select === undefined) return [];
     const loaded = this.#loaded;
     const written = this.#written;
     const [isLoadedVisible, isWrittenVisible] = this.#visibilityAt(at, replaced);
@@ -155,8 +171,10 @@ export class Adjacency {
         const degree = loaded.degreeOf(number, side) + written.degreeOf(number, side);
         const isResponseFull = units > responseUnitsMax || edgeCount >= responseEdgesMax;
         if (degree > lengthMax || (degree > 0 && isResponseFull)) return undefined;
-        edges = loaded.slotsOf(number, side, isLoadedVisible);
-        const added = written.slotsOf(number, side, isWrittenVisible);
+        const older = select(loaded, loaded.slotsOf(number, side, isLoadedVisible));
+        const added = select(written, written.slotsOf(number, side, isWrittenVisible));
+        if (older === undefined || added === undefined) return undefined;
+        edges = older;
         for (const slot of added) edges.push(~slot);
         if (added.length > 0 && isUnordered !== true) edges = this.#inScanOrder(edges);
       }
@@ -179,8 +197,12 @@ export class Adjacency {
   }
 
   /** Searches the snapshot at log index `at` breadth first, on the numbers of the vertices. Returns undefined if it gives up. */
-  reach({ start, ends, depthMax, edgesMax }: ReachRequest, at: number): CountedReach | undefined {
-    if (this.isFull) return undefined;
+  reach(
+    { start, ends, depthMax, edgesMax, filter }: ReachRequest,
+    at: number,
+  ): CountedReach | undefined {
+    const select = this.#selectionBy(filter);
+    if (this.isFull || select === undefined) return undefined;
     const first = this.#numbers.get(start);
     if (first === undefined)
       return { vertices: [start], depths: [0], cycleLength: Infinity, edgesRead: 0 };
@@ -191,11 +213,18 @@ export class Adjacency {
     const visits = new Visits(first, sides.length > 1, new Map());
     const { vertices, depths } = visits;
     let edgesRead = 0;
+    /** They take time, but the count that the caller gets must not reveal them. */
+    let edgesSkipped = 0;
     for (let parent = 0; parent < vertices.length && depths[parent]! < depthMax; parent++)
       for (const side of sides)
         for (const [edges, isVisible] of stores) {
-          if (edgesRead + edges.degreeOf(vertices[parent]!, side) > edgesMax) return undefined;
-          for (const slot of edges.slotsOf(vertices[parent]!, side, isVisible)) {
+          const degree = edges.degreeOf(vertices[parent]!, side);
+          if (edgesRead + edgesSkipped + degree > edgesMax) return undefined;
+          const all = edges.slotsOf(vertices[parent]!, side, isVisible);
+          const slots = select(edges, all);
+          if (slots === undefined) return undefined;
+          edgesSkipped += all.length - slots.length;
+          for (const slot of slots) {
             const target = edges.otherEndOf(slot, side);
             if (target !== noVertex) visits.follow(parent, target);
             edgesRead++;
@@ -207,6 +236,24 @@ export class Adjacency {
       depths,
       cycleLength,
       edgesRead,
+    };
+  }
+
+  /** Returns undefined if the lists lack an attribute of the filter. */
+  #selectionBy(filter: EdgeFilter | undefined): Selection | undefined {
+    if (filter === undefined) return everySlot;
+    if (filter.attributes.length === 0) return filter.test([]) === true ? everySlot : undefined;
+    const test = this.#labels.testOf(filter);
+    if (test === undefined) return undefined;
+    return ({ weights }, slots) => {
+      const labels = weights.at(-1)!;
+      const passed: number[] = [];
+      for (const slot of slots) {
+        const verdict = test(labels[slot]!);
+        if (verdict === undefined) return undefined;
+        if (verdict) passed.push(slot);
+      }
+      return passed;
     };
   }
 
@@ -239,8 +286,8 @@ export class Adjacency {
 
   #put(edges: EdgeStore, slot: number, key: Uint8Array, value: Uint8Array): void {
     if (this.isFull) return;
-    const { collection, link, weights } = this.#source;
-    const values = new Array<Value>(2 + weights.length).fill(null);
+    const { collection, link, weights, labelled } = this.#source;
+    const values = new Array<Value>(2 + weights.length + labelled.length).fill(null);
     new CommittedRecord(collection, key, value).readPaths(this.#reader, values, 0);
     const from = this.#numberOf(vertexId(link?._from, values[0]!));
     const to = this.#numberOf(vertexId(link?._to, values[1]!));
@@ -249,6 +296,7 @@ export class Adjacency {
       const weight = edgeWeight(collection, name, values[2 + i]!);
       return isNumber(weight) ? Number(weight) : weight === null ? NaN : -1;
     });
+    if (labelled.length > 0) numbers.push(this.#labels.labelOf(values.slice(-labelled.length)));
     edges.add(slot, from, to, numbers);
   }
 

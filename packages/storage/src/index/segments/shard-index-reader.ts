@@ -207,8 +207,8 @@ export class ShardIndexReader {
 
   /** Returns undefined if the lists are not loaded, or the search gives up. */
   tryReach(view: ReadView, collectionId: number, request: ReachRequest): CountedReach | undefined {
-    const { start, ends, link, needsRecords } = request;
-    const asked = { end: ends[0]!, vertices: [start], link, needsRecords };
+    const { start, ends, link, needsRecords, filter } = request;
+    const asked = { end: ends[0]!, vertices: [start], link, needsRecords, filter };
     const build = this.#context.searchIndexes.adjacency.find(collectionId, view.index, asked);
     return build?.lists.reach(request, view.index);
   }

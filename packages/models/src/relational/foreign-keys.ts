@@ -81,10 +81,12 @@ export function foreignKeyRule(collection: CollectionInfo, catalog: Catalog): Ru
       for (const key of outgoing) await findTargets(transaction, key, rows, open);
       return rows.filter((row) => open.has(row));
     },
-    async tryAfterWrites(transaction, rows) {
+    async tryAfterWrites(transaction, rows, isExclusive) {
       if (transaction.constraints.modes.skipsForeignKeys === true) return true;
       if (await holdsForAll(rows, ({ after }) => after === undefined))
-        return !hasTriggers() && (await tryReleaseTargets(transaction, incoming, rows));
+        return (
+          !hasTriggers() && (await tryReleaseTargets(transaction, incoming, rows, isExclusive))
+        );
       return (
         (await holdsForAll(rows, (row) => !releasesTarget(row))) &&
         (await haveTargets(transaction, outgoing, rows))
@@ -427,12 +429,13 @@ async function tryReleaseTargets(
   transaction: Transaction,
   keys: readonly ForeignKey[],
   removed: RowBatches,
+  isExclusive: boolean,
 ): Promise<boolean> {
   const acting = keys.filter(
     ({ spec }) => spec.onDelete === 'cascade' || spec.onDelete === 'set null',
   );
   for (const key of keys.filter((each) => !acting.includes(each)))
-    for await (const uuids of findReferrers(transaction, key, removed))
+    for await (const uuids of findReferrers(transaction, key, removed, isExclusive))
       if (uuids.length > 0) return false;
   for (const key of acting) {
     const { onDelete, deleteSets } = key.spec;
@@ -440,7 +443,11 @@ async function tryReleaseTargets(
     for (const [i, name] of columnsAt(key, 'from').entries())
       if (deleteSets?.includes(i) !== false) nulls[name] = null;
     const cascade = cascadeOf(key, onDelete === 'cascade' ? undefined : nulls);
-    await writeReferrers(transaction, cascade, findReferrers(transaction, key, removed));
+    await writeReferrers(
+      transaction,
+      cascade,
+      findReferrers(transaction, key, removed, isExclusive),
+    );
   }
   return true;
 }

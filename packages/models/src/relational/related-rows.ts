@@ -1,6 +1,6 @@
 // Finds the rows at the other end of a foreign key.
 import { LRUCache } from 'lru-cache';
-import { equalValues, type Value } from '@themisdb/base';
+import { equalValues, thresholds, type Value } from '@themisdb/base';
 import {
   isCompiled,
   type AttributePath,
@@ -166,15 +166,63 @@ function indexOn(collection: CollectionInfo, match: Match): IndexInfo | undefine
   return usable.find(({ unique, fields }) => unique && fields.length === match.size) ?? usable[0];
 }
 
-/** Yields the rows that refer to each of some removed ones. */
+/**
+ * Yields the rows that refer to each of some removed ones. After many lookups, it reads their whole index instead.
+ * @param isLocked Whether the referring table is locked. Otherwise a read of all of it would conflict with every writer.
+ */
 export async function* findReferrers(
   transaction: Transaction,
   key: ForeignKey,
   removed: RowBatches,
+  isLocked: boolean,
 ): AsyncGenerator<Uuid[], void> {
   const columns = columnsAt(key, 'from');
+  let lookups = 0;
+  let listed: Awaited<ReturnType<typeof tryListReferrers>>;
   for await (const rows of removed())
-    for (const { before } of rows)
-      if (canBeReferenced(columns, valuesAt(key, 'to', before!)))
-        yield await findMatching(transaction, key.from, matchOf(key, 'to', before!), undefined);
+    for (const { before } of rows) {
+      if (!canBeReferenced(columns, valuesAt(key, 'to', before!))) continue;
+      const match = matchOf(key, 'to', before!);
+      if (isLocked && lookups++ === thresholds.lookedUpRowsMin)
+        listed = await tryListReferrers(transaction, key.from, match);
+      yield listed?.(match) ?? (await findMatching(transaction, key.from, match, undefined));
+    }
+}
+
+/** Reading this many entries of an index takes about as long as the lookups before it. */
+const listedEntriesMax = 100_000;
+
+/** Reads the index that serves matches like the given one. Returns what stands for a lookup of strings and integers. */
+async function tryListReferrers(
+  transaction: Transaction,
+  table: CollectionInfo,
+  sample: Match,
+): Promise<((match: Match) => Uuid[] | undefined) | undefined> {
+  const index = indexOn(table, sample);
+  const fields = index?.fields.slice(0, sample.size);
+  if (index === undefined || index.paths.some(({ expression }) => expression !== undefined))
+    return undefined;
+  const keyOf = (values: readonly Value[]): string | undefined =>
+    values.every((value) => typeof value === 'string' || Number.isSafeInteger(value))
+      ? JSON.stringify(values)
+      : undefined;
+  const byKey = new Map<string | undefined, Uuid[]>();
+  let count = 0;
+  const request = { limit: listedEntriesMax };
+  for await (const batch of transaction.reader(table).scanIndex(index, { equal: [] }, request)) {
+    for (const { values, uuid } of batch) {
+      const name = keyOf(values.slice(0, sample.size).map(asNumberIfSafe));
+      if (byKey.get(name)?.push(uuid) === undefined) byKey.set(name, [uuid]);
+    }
+    count += batch.length;
+  }
+  if (count >= listedEntriesMax) return undefined;
+  return (match) => {
+    const name = keyOf(fields!.map((field) => match.get(field) ?? null));
+    return name === undefined ? undefined : (byKey.get(name) ?? []);
+  };
+}
+
+function asNumberIfSafe(value: Value): Value {
+  return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value;
 }

@@ -91,8 +91,13 @@ interface RuleSteps {
   duplicate?(constraint: SqlIndex, row: ValueObject): Error;
   /** Runs at the end of the statement. It reads related entities, serializably, and may write more. */
   afterWrite?(transaction: Transaction, row: WrittenRow): Promise<void>;
-  /** Does the work of `afterWrite` for many rows. Returns false, and has written nothing, if they must take it one by one. */
-  tryAfterWrites?: ((transaction: Transaction, rows: RowBatches) => Promise<boolean>) | undefined;
+  /**
+   * Does the work of `afterWrite` for many rows. Returns false, and has written nothing, if they must take it one by one.
+   * `isExclusive` tells whether the tables that refer to theirs are locked.
+   */
+  tryAfterWrites?:
+    | ((transaction: Transaction, rows: RowBatches, isExclusive: boolean) => Promise<boolean>)
+    | undefined;
   /** Checks the foreign keys of many new rows at once. Returns those for which `afterWrite` must still run. */
   unconfirmed?<Row extends StoredRecord>(
     transaction: Transaction,

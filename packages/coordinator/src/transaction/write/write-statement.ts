@@ -218,9 +218,24 @@ export class WriteStatement {
       this.#actionFor(afterWrite!, {
         isCheck: true,
         run: afterWrite!.bind(undefined, transaction),
-        tryRunAll: tryAfterWrites?.bind(undefined, transaction),
+        tryRunAll: tryAfterWrites && this.#forAllRows(tryAfterWrites, transaction, row.collection),
       });
     this.#enqueue(action, row);
+  }
+
+  #forAllRows(
+    run: NonNullable<CollectionRules['tryAfterWrites']>,
+    transaction: Transaction,
+    { id }: CollectionInfo,
+  ): Action['tryRunAll'] {
+    return (rows) =>
+      run(
+        transaction,
+        rows,
+        this.#state.layers.some(
+          ({ collectionId, isExclusive }) => collectionId === id && isExclusive,
+        ),
+      );
   }
 
   /** Establishes S2 for settings. Call it before stored code runs. */

@@ -19,6 +19,7 @@ export {
   vectorSpecOf,
   belongsToCollection,
   columnIndexes,
+  neededIndexes,
 } from './catalog/definition.ts';
 export {
   columnPairsOf,

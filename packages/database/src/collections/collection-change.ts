@@ -2,7 +2,13 @@ import { withDigits, type Awaitable, type Value, type ValueObject } from '@themi
 import { convertValue, mustHaveColumn, tryStored } from '@themisdb/models';
 import { columnTypeText, isWideDecimal, themisError } from '@themisdb/protocol';
 import { checkRowExpression, renameAttributes } from '@themisdb/planner';
-import { columnIndexes, slotsMax, withRenamedTarget, type WriteOrigin } from '@themisdb/storage';
+import {
+  columnIndexes,
+  neededIndexes,
+  slotsMax,
+  withRenamedTarget,
+  type WriteOrigin,
+} from '@themisdb/storage';
 import {
   type CollectionInfo,
   type CollectionSpec,
@@ -187,7 +193,7 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
           )
         : keptIndexes.get(index.id)!,
   );
-  const wanted = columnIndexes(spec);
+  const wanted = neededIndexes(spec);
   // An implied index is named after its column.
   for (const index of old.sql === undefined ? old.indexes.filter(isImplied) : []) {
     const { fields } = keptIndexes.get(index.id) ?? {};

@@ -1,18 +1,20 @@
 import { equalValues, objectFrom } from '@themisdb/base';
 import {
   attributeOfColumn,
-  uuidNamespaceOf,
   defaultNamespace,
   isModel,
   isName,
+  isWideDecimal,
   models,
   mustName,
   themisError,
+  uuidNamespaceOf,
   uuidV5,
 } from '@themisdb/protocol';
 import {
   type CollectionInfo,
   type CollectionSpec,
+  type ForeignKeySpec,
   type IndexInfo,
   type IndexSpec,
   type VectorSpec,
@@ -129,7 +131,7 @@ function indexesOfCollection(
 ): IndexSpec[] {
   const edge = spec.type === 'edge' ? [edgeIndex('_from', '_to'), edgeIndex('_to', '_from')] : [];
   const vector = spec.vector === undefined ? [] : [vectorIndexOf(spec.vector)];
-  return [...edge, ...vector, ...columnIndexes(spec)];
+  return [...edge, ...vector, ...neededIndexes(spec)];
 }
 
 const vectorIndexName = 'vector';
@@ -162,13 +164,13 @@ function edgeIndex(end: string, otherEnd: string): IndexSpec {
   return { name: `edge${end}`, type: 'persistent', fields: [end], storedValues: [otherEnd] };
 }
 
+type IndexedColumns = Pick<CollectionSpec, 'columns' | 'foreignKeys' | 'shardKey' | 'sql'>;
+
 /**
  * Returns the indexes for unique columns, for those that SQL has declared, and for foreign keys, which are looked
  * up when a referenced row is removed.
  */
-export function columnIndexes(
-  spec: Pick<CollectionSpec, 'columns' | 'foreignKeys' | 'shardKey' | 'sql'>,
-): IndexSpec[] {
+export function columnIndexes(spec: IndexedColumns): IndexSpec[] {
   const unique = (spec.columns ?? [])
     .filter((column) => column.unique && column.name !== '_key')
     .map(({ name }): IndexSpec => ({
@@ -178,13 +180,7 @@ export function columnIndexes(
       unique: true,
       sparse: true,
     }));
-  const foreign = (spec.foreignKeys ?? []).map((key): IndexSpec => {
-    const columns = [
-      ...new Set(key.fields ?? columnPairsOf(key).map(({ column }) => fieldOfColumn(column))),
-    ];
-    const fields = key.includesShardKey === true ? [spec.shardKey!, ...columns] : columns;
-    return { name: indexName('foreign', fields.join('_')), type: 'persistent', fields };
-  });
+  const foreign = (spec.foreignKeys ?? []).map((key) => indexOfForeignKey(key, spec));
   const declared = (spec.sql?.indexes ?? [])
     .flatMap((index) => {
       const { name, claimFields: fields } = index;
@@ -209,6 +205,33 @@ export function columnIndexes(
       return !seen.has(name!) && !seen.has(definition) && seen.add(name!).add(definition);
     },
   );
+}
+
+function indexOfForeignKey(key: ForeignKeySpec, { shardKey }: IndexedColumns): IndexSpec {
+  const columns = [
+    ...new Set(key.fields ?? columnPairsOf(key).map(({ column }) => fieldOfColumn(column))),
+  ];
+  const fields = key.includesShardKey === true ? [shardKey!, ...columns] : columns;
+  return { name: indexName('foreign', fields.join('_')), type: 'persistent', fields };
+}
+
+/**
+ * Like `columnIndexes`, without that of a foreign key whose columns begin a declared index. A table can still have it from an
+ * earlier release, until its next change.
+ */
+export function neededIndexes(spec: IndexedColumns): IndexSpec[] {
+  // A traversal cannot use an index with a computed field.
+  const isPlain = (field: string): boolean =>
+    spec.columns?.some((column) => column.name === field && !isWideDecimal(column)) === true;
+  const substitutes = (spec.sql?.indexes ?? []).filter(
+    ({ fields, predicate, method, isGlobal }) =>
+      (predicate ?? method) === undefined && isGlobal !== true && fields.every(isPlain),
+  );
+  const foreignKeys = spec.foreignKeys?.filter((key) => {
+    const { fields } = indexOfForeignKey(key, spec);
+    return !substitutes.some((index) => fields.every((field, i) => index.fields[i] === field));
+  });
+  return columnIndexes({ ...spec, foreignKeys });
 }
 
 /** Returns the index that implements one declared in SQL. */

@@ -80,6 +80,16 @@ export class Frame {
   }
 }
 
+/** Stands for a message that was too long, and whose body has been skipped. */
+export class SkippedFrame extends Frame {
+  readonly skippedBytes: number;
+
+  constructor(type: string, skippedBytes: number) {
+    super(type, emptyBytes, 0, 0);
+    this.skippedBytes = skippedBytes;
+  }
+}
+
 export function protocolViolation(message: string): ThemisError {
   return sqlError('08P01', message);
 }
@@ -91,9 +101,20 @@ export function int32At(bytes: Uint8Array, at: number): number {
 /** The limit on messages before login, as in PostgreSQL. */
 export const loginBytesMax = 15_000;
 
+/** PostgreSQL takes a longer message for garbage. */
+const skippedBytesMax = 2 ** 30;
+
+interface Skipping {
+  readonly frame: SkippedFrame;
+  bytesLeft: number;
+}
+
 /** Splits the bytes from a client into messages. */
 export class FrameReader {
   bytesMax: number = loginBytesMax;
+  /** The types of which a message above `bytesMax` is skipped, instead of ending the stream. */
+  skippedTypes = '';
+  #skipping: Skipping | undefined;
   #buffer = emptyBytes;
   #at = 0;
   /** Chunks that follow the buffer. They are joined only when they complete a message. */
@@ -122,10 +143,14 @@ export class FrameReader {
    * @throws 08P01 as soon as the length is known to be invalid. The stream cannot be read further.
    */
   next(isStartup = false): Frame | undefined {
+    if (this.#skipping !== undefined) return this.#skip(this.#skipping);
     const typeBytes = isStartup ? 0 : 1;
     if (!this.#gather(typeBytes + 4)) return undefined;
     const length = int32At(this.#buffer, this.#at + typeBytes);
     if (length < (isStartup ? 8 : 4) || length > this.bytesMax) {
+      const type = this.nextType!;
+      if (length > this.bytesMax && length <= skippedBytesMax && this.skippedTypes.includes(type))
+        return this.#skip({ frame: new SkippedFrame(type, length), bytesLeft: 1 + length });
       throw sqlError(
         '08P01',
         isStartup ? 'invalid length of startup packet' : 'invalid message length',
@@ -141,6 +166,17 @@ export class FrameReader {
     const frame = new Frame(type, this.#buffer, start + typeBytes + 4, this.#at);
     if (this.buffered === 0) this.push(emptyBytes);
     return frame;
+  }
+
+  /** Drops what has arrived of a message, and returns its frame at its end. */
+  #skip(skipping: Skipping): Frame | undefined {
+    this.#gather(this.buffered);
+    const count = Math.min(this.buffered, skipping.bytesLeft);
+    this.#at += count;
+    skipping.bytesLeft -= count;
+    if (this.buffered === 0) this.push(emptyBytes);
+    this.#skipping = skipping.bytesLeft > 0 ? skipping : undefined;
+    return skipping.bytesLeft > 0 ? undefined : skipping.frame;
   }
 
   /** The type of the next message, if its beginning has arrived. */

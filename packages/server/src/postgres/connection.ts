@@ -12,15 +12,16 @@ import {
 } from '@themisdb/base';
 import { denial, hasExpired, holderOf, type Authorizer, type Principal } from '@themisdb/database';
 import {
+  type BindMessage,
+  type CancelKey,
   decodeBind,
   decodeExecute,
   decodeParse,
   decodeString,
   decodeTarget,
-  protocolViolation,
-  type BindMessage,
-  type CancelKey,
   type Frame,
+  protocolViolation,
+  SkippedFrame,
 } from '@themisdb/pgwire';
 import {
   isCostly,
@@ -312,6 +313,12 @@ export class Connection implements Batch<SqlServices> {
   #handle(frame: Frame): Promise<void> | void {
     this.#source = undefined;
     if (this.#refusal !== undefined) throw this.#refusal;
+    if (frame instanceof SkippedFrame)
+      throw sqlError(
+        '54000',
+        `the statement or its parameters have ${frame.skippedBytes} bytes, but the limit is ${this.#wire.reader.bytesMax}`,
+        { hint: 'Send less at a time, or raise the server setting limits.bodyBytesMax.' },
+      );
     switch (frame.type) {
       case 'Q':
         this.#admit();

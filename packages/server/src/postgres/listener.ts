@@ -179,6 +179,7 @@ export class PostgresListener {
     const connection = new Connection({ host: this.#host, wire, login, key, address });
     const { session } = connection;
     wire.reader.bytesMax = config.limits.bodyBytesMax;
+    wire.reader.skippedTypes = 'QPB';
     wire.memory = database.queries.memory.lease(holderOf(login.principal));
     wire.out.backendKeyData(key);
     this.#connections.add(connection);

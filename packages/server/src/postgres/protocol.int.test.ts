@@ -258,6 +258,21 @@ test('bad input gets its SQLSTATE', async () => {
   expect(await after(message('Q', Buffer.of(0xc3, 0x28, 0)))).toEqual(['E 22021', 'Z I']);
 });
 
+test('a message above the limit is refused, and its session goes on', async () => {
+  const client = await connectSql(port);
+  const long = 'x'.repeat(20_000_000);
+  await expect(client.query('SELECT length($1::text)', [long])).rejects.toMatchObject({
+    code: '54000',
+    hint: expect.stringContaining('limits.bodyBytesMax'),
+  });
+  await client.query('BEGIN');
+  expect(await outcomeOf(client.query(`SELECT '${long}'`))).toBe('54000');
+  expect(await outcomeOf(client.query('SELECT 1'))).toBe('25P02');
+  await client.query('ROLLBACK');
+  expect((await client.query('SELECT 1 AS n')).rows).toEqual([{ n: 1 }]);
+  await client.end();
+});
+
 test('random messages never cause an internal error', async () => {
   const random = new Prng(1);
   const client = await RawClient.loggedIn(port);

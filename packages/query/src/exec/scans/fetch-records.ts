@@ -59,13 +59,18 @@ export async function fetchPart(
     const name = names[0]!;
     return [await reader.get(typeof name === 'string' ? name : name.uuid)];
   }
-  const records = await reader.getMany(
-    names.slice(start, start + (partRows.get(collection) ?? firstPartRows)),
-  );
+  const part = names.slice(start, start + (partRows.get(collection) ?? firstPartRows));
+  // The outer rows of a join often name the same few keys.
+  const distinct = typeof part[0] === 'string' && part.length > 1 ? [...new Set(part)] : part;
+  const records = await reader.getMany(distinct);
   let [count, bytes] = [0, 1];
   // If the records are larger than expected, the rest is read again later.
   while (count < records.length && bytes < 2 * thresholds.fetchedBytes)
     bytes += records[count++]?.byteLength ?? 0;
   partRows.set(collection, Math.ceil((count * thresholds.fetchedBytes) / bytes));
-  return count === records.length ? records : records.slice(0, count);
+  if (distinct.length === part.length)
+    return count === records.length ? records : records.slice(0, count);
+  const found = new Map(distinct.slice(0, count).map((name, i) => [name, records[i]]));
+  const end = part.findIndex((name) => !found.has(name));
+  return part.slice(0, end < 0 ? undefined : end).map((name) => found.get(name));
 }

@@ -138,10 +138,11 @@ export function callerNameOf(principal: Principal): string {
 export function takeSlot(slots: Quota, principal: Principal, what: string, hint: string): Lease {
   const lease = slots.lease(holderOf(principal));
   if (lease.tryAdd(1)) return lease;
+  const words = what.replace(/[A-Z]/, (letter) => ` ${letter.toLowerCase()}`);
   const state =
     slots.used >= slots.max
-      ? `${slots.max} ${what} are open already`
-      : `${callerNameOf(principal)} has used up its share of the ${slots.max} ${what} that may be open`;
+      ? `${slots.max} ${words} are open already`
+      : `${callerNameOf(principal)} has used up its share of the ${slots.max} ${words} that may be open`;
   throw themisError('TOO_MANY_REQUESTS', {
     message: `${state} (setting limits.${what}Max); ${hint}`,
     details: { limit: what, max: slots.max },

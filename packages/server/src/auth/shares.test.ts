@@ -39,6 +39,7 @@ beforeEach(async () => {
     'limits.transactionsMax': 8,
     'limits.cursorsMax': 8,
     'limits.streamsMax': 8,
+    'limits.liveStreamsMax': 8,
   });
   await post('/api/admin/users', {}, { name: 'root', password, grants: admin });
   const grants = [{ role: 'viewer', namespaces: ['default'] }];
@@ -55,6 +56,11 @@ const takers: Record<string, (headers: Headers) => Promise<number | undefined>> 
   },
   streams: async (headers) => {
     const response = await server.open('GET', '/changefeed/stream', { headers });
+    response.on('error', () => undefined);
+    return response.statusCode;
+  },
+  'live streams': async (headers) => {
+    const response = await server.open('POST', '/live', { headers, json: {} });
     response.on('error', () => undefined);
     return response.statusCode;
   },

@@ -265,7 +265,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
   },
   'limits.connectionsMax': {
     type: 'integer',
-    default: 10_000,
+    default: 15_000,
     min: 1,
     max: 1_000_000,
     summary: 'Maximum number of open connections. One remote address may use nine tenths of them.',
@@ -285,6 +285,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: 1_000_000,
     summary:
       'Maximum number of open change streams, long polls, streamed results, imports and backups. One credential may use half of them.',
+  },
+  'limits.liveStreamsMax': {
+    type: 'integer',
+    default: 20_000,
+    min: 1,
+    max: 1_000_000,
+    summary:
+      'Maximum number of clients with live queries or GraphQL subscriptions. One credential may use half of them.',
   },
   'limits.liveQueriesMax': {
     type: 'integer',

@@ -91,6 +91,7 @@ export function limitsOfSession(
     stopDelayMs: 0,
     pendingLoginsMax: share(limits.pendingLoginsMax),
     streamsMax: share(limits.streamsMax),
+    liveStreamsMax: share(limits.liveStreamsMax),
     liveQueriesMax: share(limits.liveQueriesMax),
     cursorsMax: share(limits.cursorsMax),
     transactionsMax: share(limits.transactionsMax),

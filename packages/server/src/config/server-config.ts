@@ -12,6 +12,7 @@ export interface ServerLimits extends TokenLimits {
   readonly connectionsMax: number;
   readonly pendingLoginsMax: number;
   readonly streamsMax: number;
+  readonly liveStreamsMax: number;
   readonly liveQueriesMax: number;
   readonly liveRowsMax: number;
   readonly liveTimeoutMs: number;

@@ -1017,7 +1017,10 @@ function makeServices(
   const services: NodeServices = {
     config,
     env,
-    streams: new Quota(limits.streamsMax),
+    slots: {
+      streams: new Quota(limits.streamsMax),
+      liveStreams: new Quota(limits.liveStreamsMax),
+    },
     jsonLimits: {
       depthMax: limits.depthMax,
       attributesMax: limits.attributesMax,

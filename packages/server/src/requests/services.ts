@@ -48,8 +48,8 @@ export interface Services extends BugHandlers {
   readonly config: ServerConfig;
   readonly env: Env;
   readonly jsonLimits: JsonLimits;
-  /** The quota of concurrent streams, whose size is `limits.streamsMax`. */
-  readonly streams: Quota;
+  /** The quotas of concurrent streams, by the names of their limits. */
+  readonly slots: Readonly<Record<'streams' | 'liveStreams', Quota>>;
   readonly largeRequests: LargeRequests;
   /** Handlers normally use the database through the session of their request. */
   readonly database: OpenDatabase;

@@ -177,10 +177,10 @@ export class RequestContext implements Caller, ClientRequest {
    * Reserves a stream slot. Call this before the request starts to stream, or to wait for a time that
    * the client controls.
    *
-   * @throws TOO_MANY_REQUESTS if the caller has used up its share of `limits.streamsMax`.
+   * @throws TOO_MANY_REQUESTS if the caller has used up its share of that kind.
    */
-  takeStreamSlot(): void {
-    this.#streamSlot ??= takeSlot(this.services.streams, this.principal, 'streams', 'close some');
+  takeStreamSlot(kind: keyof Services['slots'] = 'streams'): void {
+    this.#streamSlot ??= takeSlot(this.services.slots[kind], this.principal, kind, 'close some');
   }
 
   get namespace(): string {

@@ -26,7 +26,7 @@ export function liveResponse(
   stream: LiveStream,
   format: LiveFormat,
 ): HttpResponse {
-  ctx.takeStreamSlot();
+  ctx.takeStreamSlot('liveStreams');
   return {
     status: 200,
     contentType: eventStreamType,

@@ -46,6 +46,7 @@ const nameOf = ({ nodes, shards, tables }: Layout): string =>
 /** Counting takes long on many nodes, which must all be idle for each step. */
 const countedNodesMax = 5;
 const lookupClients = 64;
+const warmUpPasses = 2;
 
 interface Server {
   readonly url: string;
@@ -229,20 +230,30 @@ async function measure(
 ): Promise<Costs> {
   const measured = new Map<string, number[]>();
   const cpuSeconds = (): number[] => servers.map(({ pid }) => familyCpuSeconds(pid));
-  for (const request of requests) {
+  const sent = new Map<Request, number>();
+  /** Returns the CPU time of each server for one request. */
+  const run = async (request: Request, duration: number): Promise<number[]> => {
     const urls = targetsOf(request).map(({ url }) => url);
     const connections = await connectTo(urls, request === lookup ? lookupClients : clients);
     try {
-      const warmUps = await sendEvenly(request, connections, 0, warmUp);
+      const earlier = sent.get(request) ?? 0;
+      // The first requests of a connection prepare its statements.
+      const first = earlier + (await sendEvenly(request, connections, earlier, 0));
       const before = cpuSeconds();
-      const count = connections.length * (await sendEvenly(request, connections, warmUps, seconds));
+      const count = await sendEvenly(request, connections, first, duration);
+      sent.set(request, first + count);
       await sleep(300);
-      const micros = cpuSeconds().map((after, i) => (1e6 * (after - before[i]!)) / count);
-      measured.set(request.name, micros);
+      return cpuSeconds().map(
+        (after, i) => (1e6 * (after - before[i]!)) / (count * connections.length),
+      );
     } finally {
       await Promise.all(connections.map((each) => each.end()));
     }
-  }
+  };
+  // Each kind of request warms code that the others use, and invalidates some that was compiled for them.
+  for (let pass = 0; pass < warmUpPasses; pass++)
+    for (const request of requests) await run(request, warmUp / warmUpPasses);
+  for (const request of requests) measured.set(request.name, await run(request, seconds));
   return measured;
 }
 
@@ -257,7 +268,7 @@ async function sendEvenly(
   let count = 0;
   for (
     const endMs = performance.now() + 1000 * seconds;
-    performance.now() < endMs;
+    count === 0 || performance.now() < endMs;
     count += perRound
   ) {
     const from = first + count;

@@ -38,7 +38,7 @@ const plotted: readonly Case[] = [
 
 const applications: Topic = {
   title: 'The queries of applications',
-  text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications. A third of them also run under each of three policies. A *cliff* is a case that takes over five times PostgreSQL’s time, plus 1 ms; [their causes are known](explanation/query-plans.md#statements-that-cost-more-than-in-postgresql). Two applications came after the tuning: django-helpdesk first had 11 cliffs, which led to one more rule, and Spirit had one.\n\n![The ratios of all cases](images/applications.svg)',
+  text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications. A third of them also run under each of three policies. A *cliff* is a case that takes over five times PostgreSQL’s time, plus 1 ms; [their causes are known](explanation/query-plans.md#statements-that-cost-more-than-in-postgresql). Nothing is tuned for Spirit.\n\n![The ratios of all cases](images/applications.svg)',
   cases: [
     ['Geometric mean', 'applications', 'geometric mean'],
     ['The same in a server’s first thousand executions', 'applications', 'young server'],

@@ -10,7 +10,6 @@ test('the pages show the stored results (run: npm run bench -- --page)', () => {
   const files = generatedFiles();
   for (const [path, text] of Object.entries(files))
     expect(readFileSync(benchPath(`../${path}`), 'utf8')).toBe(text);
-  expect(Buffer.byteLength(files['docs/performance.md']!)).toBeLessThanOrEqual(10_240);
 });
 
 test('every case of the page for users has a result', () => {

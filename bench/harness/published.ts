@@ -119,7 +119,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Applications',
-    text: 'CPU time of [the statements that libraries write](../README.md#finding-cliffs). The first run, before any tuning and with all runs of a statement in a row, had 193 cliffs, a geometric mean of 4.7 and a worst statement of 578 times PostgreSQL’s time. [The remaining cliffs have known causes](../../docs/explanation/query-plans.md#statements-that-cost-more-than-in-postgresql).',
+    text: 'CPU time of [the statements that libraries write](../README.md#finding-cliffs). [The remaining cliffs have known causes](../../docs/explanation/query-plans.md#statements-that-cost-more-than-in-postgresql).',
     workloads: {
       applications: {
         statements: {},

@@ -253,6 +253,21 @@ export function dependentsOf(object: CollectionInfo, catalog: Catalog): Dependen
   );
 }
 
+/** The objects that depend on some others, directly or through views and functions. */
+export function allDependentsOf(
+  objects: readonly CollectionInfo[],
+  catalog: Catalog,
+): CollectionInfo[] {
+  const found = new Set<CollectionInfo>();
+  const sources = new Set(objects);
+  for (const source of sources)
+    for (const { entry } of dependentsOf(source, catalog)) {
+      found.add(entry);
+      if (entry.sql?.view !== undefined || entry.sql?.routine !== undefined) sources.add(entry);
+    }
+  return [...found];
+}
+
 /** The parts that name an index or a constraint of a table, in a literal or in ON CONFLICT. */
 export function dependentsOfIndex(
   table: CollectionInfo,

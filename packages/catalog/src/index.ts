@@ -174,6 +174,7 @@ export {
   brokenBy,
   columnIdsOf,
   copiersOf,
+  allDependentsOf,
   dependentsOf,
   dependentsOfIndex,
   entryWithOid,

@@ -271,7 +271,7 @@ export class AuthorizedTransaction
             '42P17',
             `infinite recursion detected in policy for relation "${sqlNameOf(table)}"`,
           );
-        const transaction = new AuthorizedTransaction(inner, this.#authority, {
+        const transaction = this.wrap(inner, this.#authority, {
           caller,
           principal,
           conditions: [...conditions, step],

@@ -65,16 +65,19 @@ export class Alteration {
         { columns: this.#plan.spec.columns ?? [], nameAfter: (name) => this.#plan.kept.get(name) },
         catalogs,
       );
-    if (this.#plan.encrypts) this.#mustBeEncryptable(catalogs);
+    if (this.#plan.encrypts) this.#mustBeEncryptable(change, catalogs);
   }
 
-  #mustBeEncryptable(catalogs: Parameters<typeof mustAllowEncryption>[3]): void {
+  #mustBeEncryptable(
+    change: CollectionChange,
+    catalogs: Parameters<typeof mustAllowEncryption>[3],
+  ): void {
     const old = this.#old;
     const { spec, kept, keptIndexes } = this.#plan;
     checkEncryptedNames(spec);
     mustAllowEncryption(old, spec, kept, catalogs);
     const { columns, encryption } = spec;
-    for (const index of keptIndexes.values())
+    for (const index of [...keptIndexes.values(), ...(change.sql?.addIndexes ?? [])])
       if (spec.sql?.indexes?.every(({ fields }) => fields.join() !== index.fields.join()) !== false)
         checkIndexFields({ ...old, columns, encryption }, index);
   }

@@ -1,15 +1,14 @@
 // How a change of a collection affects its encrypted attributes.
 import {
-  brokenBy,
-  dependentsOf,
-  encryptionOf,
-  shownNameOf,
-  sqlKindOf,
+  allDependentsOf,
   type Catalog,
   type CollectionInfo,
   type CollectionSpec,
-  type Dependent,
+  encryptionOf,
   type EncryptionSpec,
+  parentOf,
+  shownNameOf,
+  sqlKindOf,
 } from '@themisdb/catalog';
 import { otherAttributes, themisError } from '@themisdb/protocol';
 import { columnPairsOf, referencesTo } from '@themisdb/storage';
@@ -69,34 +68,27 @@ export function mustAllowEncryption(
   for (const { from, key } of referencesTo(whole, old))
     if (columnPairsOf(key).some(({ references }) => isNew(references)))
       refuse(`a foreign key of ${shownDependent(from, visible)} refers to the column`);
-  const { columns = [] } = spec;
-  const readers =
-    old.columns === undefined
-      ? dependentsOf(old, whole)
-      : brokenBy(
-          old,
-          { columns, nameAfter: (name) => (isNew(name) ? undefined : kept.get(name)) },
-          whole,
-        );
-  const policy = readers.find(({ part }) => part.kind === 'policy');
-  if (policy !== undefined)
+  // SQL examines the policies of its tables itself.
+  if (
+    (spec.sql === undefined || old.columns === undefined) &&
+    (old.access?.policies?.length ?? 0) > 0
+  )
     refuse(
-      `a policy of ${shownDependent(policy.entry, visible)} may read the plaintext; drop it first`,
+      'one of its policies may read the plaintext; drop them, and create them again afterwards',
     );
-  const copy = findCopy(readers, whole);
+  const copy = findCopy(old, whole);
   if (copy !== undefined)
     refuse(
       `${shownDependent(copy, visible)} may hold the plaintext; drop it, and create it again afterwards`,
     );
 }
 
-/** Finds a materialized view among dependents, or among theirs. */
-function findCopy(dependents: readonly Dependent[], catalog: Catalog): CollectionInfo | undefined {
-  const entries = new Set(dependents.map(({ entry }) => entry));
-  for (const entry of entries) {
-    const kind = sqlKindOf(entry);
-    if (kind === 'materialized view') return entry;
-    if (kind !== 'table') for (const each of dependentsOf(entry, catalog)) entries.add(each.entry);
-  }
-  return undefined;
+/** Finds a materialized view that may read a table: directly, through its ancestors or views, or through any function. */
+function findCopy(table: CollectionInfo, catalog: Catalog): CollectionInfo | undefined {
+  const sources = catalog
+    .collections(table.namespace)
+    .filter(({ sql }) => sql?.routine !== undefined);
+  for (let each: CollectionInfo | undefined = table; each; each = parentOf(each, catalog))
+    sources.push(each);
+  return allDependentsOf(sources, catalog).find((each) => sqlKindOf(each) === 'materialized view');
 }

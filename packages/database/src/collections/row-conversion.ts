@@ -8,9 +8,15 @@ import {
   type Task,
   type ValueObject,
 } from '@themisdb/base';
-import { hasServerKeys, mustPrefix, shownNameOf, type CollectionInfo } from '@themisdb/catalog';
+import {
+  type CollectionInfo,
+  encryptionOf,
+  hasServerKeys,
+  mustPrefix,
+  shownNameOf,
+} from '@themisdb/catalog';
 import { convertValue } from '@themisdb/models';
-import { themisError, type ErrorCode } from '@themisdb/protocol';
+import { type ErrorCode, isUuid, themisError } from '@themisdb/protocol';
 import { hasShardKeyForm } from '@themisdb/sharding';
 import {
   OffendingRow,
@@ -119,9 +125,29 @@ export class RowConversion {
   #prepare(whole: ValueObject, converted: ValueObject): ValueObject {
     const { target, plan, rules, origin } = this.rewrite;
     const document = Object.assign(makeObject(), this.#renamed(whole), converted);
+    if (plan.encrypts) this.#mustHaveGeneratedKey(whole);
     if (plan.getsShardKey && target.sql?.primaryKey === undefined)
       document['_key'] = `${mustPrefix(target, document)}:${whole['_key'] as string}`;
     return rules?.prepare(document, { operation: 'insert', origin }) ?? document;
+  }
+
+  /** A table that has dropped its primary key keeps the values of that key in `_key`, which is not encrypted. */
+  #mustHaveGeneratedKey(row: ValueObject): void {
+    const { old, target } = this.rewrite;
+    if (old.sql === undefined || old.columns === undefined || target.sql?.primaryKey !== undefined)
+      return;
+    const key = row['_key'] as string;
+    const isCopied = (name: string): boolean =>
+      row[name] === key && encryptionOf(target, name) !== undefined;
+    if (
+      isUuid(key.slice(key.lastIndexOf(':') + 1)) &&
+      !old.columns.some(({ name }) => isCopied(name))
+    )
+      return;
+    throw themisError('INVALID_FIELD', {
+      message:
+        'its _key stems from a former primary key, and would stay in plaintext; add another primary key first',
+    });
   }
 
   #renamed(document: ValueObject): ValueObject {

@@ -4,15 +4,17 @@ import { encryptionOf, type AttributePath, type CollectionInfo } from '@themisdb
 import { valueOfPath, type PathReader, type StoredRecord, type Timestamp } from '@themisdb/storage';
 import type { DocumentCipher } from './document-cipher.ts';
 
+export type Decrypter = Pick<DocumentCipher, 'decrypt' | 'decryptValue'>;
+
 /** An entity whose encrypted attributes are decrypted when they are read. */
 export class DecryptedRecord implements StoredRecord {
   /** The record as it is stored. */
   readonly stored: StoredRecord;
   readonly collection: CollectionInfo;
-  readonly #cipher: DocumentCipher;
+  readonly #cipher: Decrypter;
   #decrypted: { readonly of: ValueObject; readonly document: ValueObject } | undefined;
 
-  constructor(stored: StoredRecord, collection: CollectionInfo, cipher: DocumentCipher) {
+  constructor(stored: StoredRecord, collection: CollectionInfo, cipher: Decrypter) {
     this.stored = stored;
     this.collection = collection;
     this.#cipher = cipher;

@@ -10,8 +10,8 @@ import {
   AuthorizedTransaction,
   type PolicyFrame,
 } from '../access/authorized-transaction.ts';
-import { mustBeAllowed, type Authorizer } from '../access/permission.ts';
-import { DecryptedRecord } from './decrypted-record.ts';
+import { type Authorizer, denial, mustBeAllowed } from '../access/permission.ts';
+import { DecryptedRecord, type Decrypter } from './decrypted-record.ts';
 import { DecryptingReader, DecryptingWriter, type Decryption } from './decrypting-table.ts';
 import type { DocumentCipher } from './document-cipher.ts';
 
@@ -19,6 +19,7 @@ import type { DocumentCipher } from './document-cipher.ts';
 export class DecryptingTransaction extends AuthorizedTransaction {
   readonly #cipher: DocumentCipher;
   readonly #authorizer: Authorizer;
+  readonly #isInPolicy: boolean;
 
   constructor(
     inner: Transaction,
@@ -28,6 +29,7 @@ export class DecryptingTransaction extends AuthorizedTransaction {
   ) {
     super(inner, authority, frame);
     this.#cipher = cipher;
+    this.#isInPolicy = (frame?.conditions.length ?? 0) > 0;
     this.#authorizer =
       this.principal.type === 'unrestricted' ? () => true : authority.privileges.isAllowed;
   }
@@ -42,7 +44,8 @@ export class DecryptingTransaction extends AuthorizedTransaction {
 
   override reader(table: CollectionInfo): TableReader {
     const reader = super.reader(table);
-    return table.encryption === undefined
+    // A policy reads its own table without privileges, and `bindPolicy` keeps it from the encrypted attributes.
+    return table.encryption === undefined || (this.#isInPolicy && table.use?.privileges === '')
       ? reader
       : new DecryptingReader(reader, this.#decryptionOf(table));
   }
@@ -59,18 +62,30 @@ export class DecryptingTransaction extends AuthorizedTransaction {
     const { namespace, name } = table;
     const request = { permission: 'encrypted:read', namespace, collection: name } as const;
     const decrypts = hasServerKeys(table) && this.#authorizer(principal, request);
+    const mustDecrypt = (): void => {
+      if (hasServerKeys(table))
+        mustBeAllowed({ principal, namespace }, 'encrypted:read', this.#authorizer, name);
+    };
+    // A policy must not decide by ciphertext, so it fails if it needs a value that its reader may not decrypt.
+    const cipher = decrypts
+      ? this.#cipher
+      : this.#isInPolicy && hasServerKeys(table) && refusing(() => denial(principal, request));
     return {
       table,
       cipher: this.#cipher,
       seen: () => this.catalog.byId(table.id) ?? table,
       decrypted: (record) =>
-        record && decrypts ? new DecryptedRecord(record, table, this.#cipher) : record,
-      mustDecrypt: () => {
-        if (hasServerKeys(table))
-          mustBeAllowed({ principal, namespace }, 'encrypted:read', this.#authorizer, name);
-      },
+        record && cipher ? new DecryptedRecord(record, table, cipher) : record,
+      mustDecrypt,
     };
   }
+}
+
+function refusing(refusal: () => Error): Decrypter {
+  const decrypt = (): never => {
+    throw refusal();
+  };
+  return { decrypt, decryptValue: decrypt };
 }
 
 const encrypting = new WeakMap<Catalog, ReadonlySet<string>>();

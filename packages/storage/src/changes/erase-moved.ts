@@ -2,7 +2,6 @@
 // time series has the points, and an event has the row. For data residency, the leader replaces these by `erasedDetail`, through log
 // commands. Readers then take the key from the history, which has moved with the range. Erased points and events are gone, so they are
 // first left to backups and standbys for some minutes. The work is idempotent, and is simply repeated after a crash.
-import { retentionNowMs } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { ringTokenOf, tokenOf, type TokenRange } from '@themisdb/sharding';
 import {
@@ -74,7 +73,7 @@ async function eraseChanges(
     const keptMs = [...remnants].some(
       ({ operation }) => operation === 'points' || operation === 'event',
     )
-      ? msOfTimestamp(version) + pointsKeptMs - retentionNowMs(env.clock)
+      ? msOfTimestamp(version) + pointsKeptMs - env.clock.nowMs()
       : 0;
     if (keptMs > 0 || !isLeading) {
       waitMs = Math.min(pointsKeptMs, Math.max(waitMs ?? 0, keptMs));

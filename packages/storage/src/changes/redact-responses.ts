@@ -26,13 +26,14 @@ export async function redactResponses(
 ): Promise<number | undefined> {
   let waitMs: number | undefined;
   for await (const batch of engine.scan(rangeOf(keys.whole(space.dedup)))) {
-    const nowMs = retentionNowMs(env.clock);
+    const nowMs = env.clock.nowMs();
     const due = batch.flatMap(({ key, value }) => {
       if (key[5] === idempotencyTag.expiry) return [];
       const record = decodeIdempotencyRecord(value);
       const writtenMs = msOfTimestamp(record.timestamp);
       // The next checkpoint deletes an expired record.
-      if (writtenMs > untilMs || msOfTimestamp(record.expires) < nowMs) return [];
+      if (writtenMs > untilMs || msOfTimestamp(record.expires) < retentionNowMs(env.clock))
+        return [];
       const body = redact(
         utf8Decode(key.subarray(periodOfKey(key) === undefined ? 14 : 18)),
         record.body,

@@ -1,6 +1,6 @@
 import { hasCode } from '@themisdb/base';
 import {
-  dependentsOf,
+  allDependentsOf,
   shownNameOf,
   type CollectionInfo,
   type TrailingCopy,
@@ -134,7 +134,7 @@ export class OnlineRewrites {
   /** A new view or function can depend on a table without changing its version. */
   #mustBeUnchanged(table: CollectionInfo): void {
     const now = this.#deps.catalog();
-    const dependents = dependentsOf(table, now).map(({ entry }) => entry.id);
+    const dependents = allDependentsOf([table], now).map(({ id }) => id);
     const versionIn = (catalog: CatalogView, id: number): number | undefined =>
       catalog.byId(id)?.schemaVersion;
     if (

@@ -2,16 +2,16 @@
 
 import { isThemisError } from '@themisdb/base';
 import {
-  sqlKindOf,
-  sqlNameOf,
-  encryptionOf,
   type CollectionInfo,
   type ObjectAccess,
+  parentOf,
   type Policy,
+  sqlKindOf,
+  sqlNameOf,
   type StoredSql,
 } from '@themisdb/catalog';
 import { sqlTree, type SqlSchema, storeSql } from '@themisdb/planner';
-import { sqlError, sqlTokens, toSqlError, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, toSqlError, unsupported, type pg } from '@themisdb/sql';
 import { bindPolicy, policyPrefix } from '../../system-catalog/names/policy-text.ts';
 import { relationNameOf, type Ddl } from '../ddl-context.ts';
 
@@ -61,16 +61,8 @@ function conditionOf(
   if (node === undefined) return undefined;
   const text = ddl.source.of(node);
   const bind = (tree: pg.Node, schema: SqlSchema): void => {
-    const { parameterTypes, plan } = bindPolicy(table, tree, schema);
+    const { parameterTypes } = bindPolicy(table, tree, schema);
     if (parameterTypes.length > 0) throw sqlError('42P02', 'there is no parameter $1');
-    for (const token of sqlTokens(text))
-      if (
-        plan.reads.some((each) => encryptionOf(each, token.text.replace(/["']/g, '')) !== undefined)
-      )
-        throw unsupported(
-          `the encrypted attribute ${token.text} in a policy`,
-          'Use an attribute that is not encrypted.',
-        );
   };
   try {
     return storeSql(text, { schema: ddl.schema, prefix: policyPrefix(table), bind });
@@ -79,6 +71,20 @@ function conditionOf(
     const { sqlstate, message, hint } = toSqlError(error);
     throw sqlError(sqlstate, message.replace('WHERE', 'POLICY'), { hint });
   }
+}
+
+/** Refuses a table whose own policies, or those of its ancestors, can no longer be evaluated for its rows. */
+export function mustKeepPolicies(table: CollectionInfo, ddl: Ddl): void {
+  const catalog = ddl.session.schema.catalog();
+  for (let owner: CollectionInfo | undefined = table; owner; owner = parentOf(owner, catalog))
+    for (const text of policiesOf(owner).flatMap(({ using, check }) =>
+      [using ?? [], check ?? []].flat(),
+    )) {
+      const { tree } = ddl.parseStored(
+        policyPrefix(table, sqlNameOf(owner)) + ddl.names.print(text),
+      );
+      bindPolicy(table, tree, ddl.schema);
+    }
 }
 
 function withClauses(

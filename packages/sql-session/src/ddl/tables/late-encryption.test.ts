@@ -59,6 +59,14 @@ test.for([
     { ssn: ['equality'] },
     /foreign key/,
   ],
+  ["CREATE POLICY own ON t USING (to_jsonb(t)->>'ssn' = 'x')", { ssn: [] }, /in a policy/],
+  ['ALTER TABLE t DROP CONSTRAINT t_pkey', { id: [] }, /former primary key/],
+  ['CREATE MATERIALIZED VIEW m AS SELECT to_jsonb(t) FROM t', { ssn: [] }, /materialized view m/],
+  [
+    `CREATE FUNCTION f() RETURNS text LANGUAGE sql AS 'SELECT ssn FROM t'; CREATE MATERIALIZED VIEW m AS SELECT f()`,
+    { ssn: [] },
+    /materialized view m/,
+  ],
   ["CREATE POLICY own ON t USING (ssn = 'x')", { ssn: [] }, /policy/],
   [
     'CREATE VIEW v AS TABLE t; CREATE MATERIALIZED VIEW m AS TABLE v',
@@ -82,3 +90,30 @@ test.for([
     expect(open.store.catalog().find('default', 't')!.encryption).toBeUndefined();
   }),
 );
+
+test('no policy decides by ciphertext', () =>
+  withDatabase(options, async ({ open }) => {
+    const sql = new TestConnection(open);
+    const secret = `WITH (encryption = '{"fields": {"s": []}}')`;
+    await sql.must(`CREATE TABLE t (id int PRIMARY KEY, s text); CREATE VIEW v AS TABLE t;
+      CREATE TABLE other (id int); CREATE TABLE d () USING document ${secret};
+      CREATE TABLE p (id int, s text) PARTITION BY LIST (id); CREATE TABLE part (id int, s text) ${secret};
+      INSERT INTO t VALUES (1, 'hidden'), (2, 'open'); INSERT INTO other VALUES (1), (2);
+      INSERT INTO part TABLE t; INSERT INTO d (doc) SELECT to_jsonb(t) FROM t;
+      CREATE POLICY own ON t USING (id > 1 AND random() < 2);
+      CREATE POLICY own ON d USING ((doc->>'id')::int > 1);
+      CREATE POLICY own ON other USING (id NOT IN (SELECT id FROM v WHERE s = 'hidden'));
+      CREATE POLICY own ON p USING (s <> 'hidden'); ALTER TABLE p ATTACH PARTITION part DEFAULT;
+      CREATE ROLE r; GRANT ALL ON t, other, v, p, part, d TO r`);
+    for (const table of ['t', 'd', 'other', 'p'])
+      await sql.must(`ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`);
+    await sql.must(encrypt('t', { s: [] }));
+    expect(await sql.query("CREATE POLICY whole ON t USING (t::text > '')")).toBe('ERROR 0A000');
+    await sql.must('SET ROLE r');
+    for (const where of ['true', 'id IN (1, 2)']) {
+      expect(await sql.must(`SELECT * FROM t WHERE ${where}`)).toBe('2|open');
+      expect(await sql.must(`SELECT * FROM other WHERE ${where}`)).toBe('2');
+      expect(await sql.query(`SELECT * FROM p WHERE ${where}`)).toBe('ERROR 0A000');
+    }
+    expect(await sql.must("SELECT doc->>'s' FROM d")).toBe('open');
+  }));

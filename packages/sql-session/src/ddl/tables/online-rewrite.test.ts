@@ -266,6 +266,19 @@ describe('a new shard key', () => {
   );
 
   test(
+    'waits for an edge that is not committed yet',
+    withTable(async ({ a, b, database, waits }) => {
+      await a.must('CREATE TABLE links () USING edge');
+      const [id] = await database.query('FOR r IN t LIMIT 1 RETURN r._id').all();
+      await b.must(`BEGIN; INSERT INTO links (_from, _to) VALUES ('${id as string}', 'other/1')`);
+      const altering = a.query('ALTER TABLE t SET (shard_key = tenant)');
+      expect(await waits(altering)).toBe(true);
+      await b.must('COMMIT');
+      expect(await altering).toBe('ERROR 2BP01');
+    }),
+  );
+
+  test(
     'is refused with the reason',
     withTable(async ({ a, database }) => {
       await a.must(`CREATE TABLE orders (id int PRIMARY KEY, tenant text, at date);

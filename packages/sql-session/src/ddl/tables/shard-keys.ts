@@ -7,6 +7,7 @@ import {
   type IndexSpec,
   type SqlDefinition,
 } from '@themisdb/catalog';
+import { sqlColumnType } from '@themisdb/models';
 import { sqlTree } from '@themisdb/planner';
 import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
 import { qualifiedName, quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
@@ -17,7 +18,7 @@ import type { TableDraft } from './table-draft.ts';
 
 export function declareShardKey(draft: TableDraft, shardKey: string): void {
   draft.change(shardKey, { notNull: true });
-  if (!/^(text|varchar|int[248]|uuid)$/.test(draft.column(shardKey).sql?.type ?? ''))
+  if (!/^(text|varchar|int[248]|uuid)$/.test(sqlColumnType(draft.column(shardKey)).type.name))
     throw unsupported(
       `the type of the shard key "${shardKey}"`,
       'Choose a column of type text, varchar, uuid or an integer type.',
@@ -79,15 +80,21 @@ export async function prepareForShardKey(
   return [formerUrnIndex(old, name)];
 }
 
-/** Looks again for edges, which can have been added while the table was copied. */
+/** Looks again for edges, which can have been added while the table was copied, or by a transaction that is still open. */
 export async function finishShardKey({ ddl, old }: TableDraft): Promise<void> {
-  await ddl.session.schemaTransaction!.schema!.refresh();
+  const { schema, locks } = ddl.session.schemaTransaction!;
+  await schema!.refresh();
+  for (const edges of edgeTablesOf(ddl)) await locks!.lockTable(edges, 'share');
   await mustHaveNoEdges(partitionTree(ddl.current(old!)!, ddl.session.schema.catalog()), ddl);
+}
+
+function edgeTablesOf(ddl: Ddl): CollectionInfo[] {
+  return ddl.everyCollection.filter(({ type }) => type === 'edge');
 }
 
 /** @throws 2BP01, because an edge names its ends by their keys. */
 async function mustHaveNoEdges(tables: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
-  const all = ddl.everyCollection.filter(({ type }) => type === 'edge');
+  const all = edgeTablesOf(ddl);
   if (all.length === 0) return;
   const { database, schemaTransaction } = ddl.session;
   const own = schemaTransaction!;

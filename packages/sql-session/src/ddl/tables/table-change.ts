@@ -30,6 +30,7 @@ import {
 } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
 import { foreignKeyName } from '../../system-catalog/names/relations.ts';
+import { mustKeepPolicies } from '../access/policies.ts';
 import { optionsOf, type Ddl } from '../ddl-context.ts';
 import { dependedOn, ownedSequences, ownersOf, cannotAlter } from '../dependencies.ts';
 import { dropForeignKeys, dropOrphans } from '../drop.ts';
@@ -492,6 +493,8 @@ export class TableChange {
     const addIndexes =
       shardKey === undefined ? [] : await prepareForShardKey(draft, sql, this.#changed);
     const referring = await this.#suspendReferences(columns);
+    if (this.encrypted !== undefined)
+      mustKeepPolicies({ ...old, encryption: withEncrypted(old.encryption, this.encrypted) }, ddl);
     const altering = ddl.collections.alter(old.name, {
       dropColumns: this.#dropped,
       renameColumns: this.renamed,

@@ -10,6 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { build } from 'rolldown';
 import {
   compiled,
@@ -167,6 +168,15 @@ function listForTracers(dist) {
   appendFileSync(join(dist, 'index.js'), `\nfunction filesForTracers() {\n${urls.join('')}}\n`);
 }
 
+/** The server sends `name.gz` for `name`, so the package needs no other form. */
+function copyCompressed(from, to) {
+  for (const entry of readdirSync(from, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile() || entry.name.endsWith('.gz')) continue;
+    const path = join(entry.parentPath, entry.name);
+    writeText(`${join(to, relative(from, path))}.gz`, gzipSync(readFileSync(path), { level: 9 }));
+  }
+}
+
 export async function bundleClient(dist) {
   const modules = await write({ input: compiled('client', 'index.js') }, { dir: dist });
   return noticesOf([...modules, ...(await writeForBrowsers(dist))]);
@@ -208,7 +218,7 @@ export async function bundleServer(dist) {
   let notices = noticesOf(modules);
   for (const [place, path] of Object.entries(sites)) {
     if (!existsSync(join(root, path, noticesFile))) continue;
-    cpSync(join(root, path), join(dist, place), { recursive: true });
+    copyCompressed(join(root, path), join(dist, place));
     notices += readFileSync(join(root, path, noticesFile), 'utf8');
   }
   return notices;

@@ -12,6 +12,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import nodeModule from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -281,6 +282,16 @@ test('the embedded database keeps its process alive only while it works, and loa
     console.log(JSON.stringify([loaded, added, rows]));`;
   const stdout = await runModule(program);
   expect(JSON.parse(stdout)).toEqual([[], 0, [{ stem: "'haus':1", inside: true }]]);
+});
+
+test('a second start uses the compile cache, on a Node.js that has one', async () => {
+  const program = "await (await (await import('themisdb')).open('cached')).close()";
+  const env = { ...process.env, NODE_DEBUG_NATIVE: 'COMPILE_CACHE', NODE_COMPILE_CACHE: undefined };
+  const start = () =>
+    run(process.execPath, ['--input-type=module', '-e', program], { cwd: project, env });
+  await start();
+  const isUsed = /cache for .*themisdb.dist.open.* was accepted/.test((await start()).stderr);
+  expect(isUsed).toBe('enableCompileCache' in nodeModule);
 });
 
 test('the package is small, has no dependencies, and has the licences of its libraries', () => {

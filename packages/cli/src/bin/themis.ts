@@ -1,9 +1,11 @@
 #!/usr/bin/env node
+import { enableCompileCache } from '@themisdb/server/compile-cache';
 import { applyStartupOptions } from './startup-options.ts';
 import { processTerminal } from '../terminal.ts';
 
 const isServer = process.argv[2] === 'start';
 if (isServer) applyStartupOptions();
+enableCompileCache();
 
 // Messages that cannot be written, because the reader of a pipe has gone or a disk is full, are discarded.
 process.stderr.on('error', () => undefined);
@@ -14,6 +16,6 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(0);
 });
 
-// Imported late, so that `applyStartupOptions` discards little work.
+// Imported late, so that `applyStartupOptions` discards little work, and the cache applies.
 const { main } = await import('#main');
 process.exitCode = await main(process.argv.slice(2), processTerminal());

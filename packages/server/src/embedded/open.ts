@@ -27,18 +27,7 @@ interface OpenFolder {
 /** By absolute path. A folder that is opened by another path, or by another copy of this module, is joined like that of another process. */
 const openFolders = new Map<string, OpenFolder>();
 
-/**
- * Opens the database in the folder `path`, creating it if necessary. Any number of modules and processes can do so at the same
- * time. The first one runs the database with its options, and another takes over when it ends.
- *
- * @throws DATA_LOCKED if the process that has the folder open does not respond, or is a server that requires a login.
- * @throws CONFIG_INVALID if the folder has unrelated files, its owner has other options, or RocksDB cannot be loaded.
- * @throws LOG_CORRUPT, DATA_CORRUPT or FORMAT_UNKNOWN if the existing data cannot be used.
- * @example
- * const database = await open('./data');
- * const { rows } = await database.sql('SELECT 1 AS n');
- * await database.close();
- */
+/** `lazy.ts` has the documentation of the public `open`. */
 export async function open(path: string, options: OpenOptions = {}): Promise<EmbeddedDatabase> {
   if (options.engine === 'memory') return await openInMemory(options);
   if (typeof path !== 'string' || path === '' || 'image' in options)
@@ -54,11 +43,7 @@ export async function open(path: string, options: OpenOptions = {}): Promise<Emb
   return await openAlone(options, (host) => openEngine(path, options, host));
 }
 
-/**
- * Opens a database that writes no files, and loses its data when it is closed.
- *
- * @throws FORMAT_UNKNOWN or DATA_CORRUPT if the image cannot be used.
- */
+/** `lazy.ts` has the documentation of the public `openInMemory`. */
 export async function openInMemory(given: InMemoryOptions = {}): Promise<EmbeddedDatabase> {
   if (ArrayBuffer.isView(given))
     throw themisError('INVALID_FIELD', {

@@ -23,7 +23,6 @@ const urlOf = (made: Server): string => `http://127.0.0.1:${(made.address() as A
 beforeAll(async () => {
   mkdirSync(join(folder, 'assets'));
   writeFileSync(join(folder, 'index.html'), '<p>console</p>');
-  writeFileSync(join(folder, 'assets/main-1.js'), 'let one;');
   writeFileSync(join(folder, 'assets/main-1.js.gz'), gzipSync('let one;'));
   server = await serve(new StaticFiles(folder));
   url = urlOf(server);
@@ -85,6 +84,13 @@ test('content-hashed files are cached permanently and compressed', async () => {
   expect(response.headers.get('content-encoding')).toBe('gzip');
   expect(response.headers.get('cache-control')).toContain('immutable');
   expect(response.headers.get('content-type')).toContain('text/javascript');
+});
+
+test('a client that takes no gzip gets the plain content of a compressed file', async () => {
+  const headers = { 'accept-encoding': 'identity' };
+  const response = await fetch(`${url}/ui/assets/main-1.js`, { headers });
+  expect(response.headers.get('content-encoding')).toBeNull();
+  expect(await response.text()).toBe('let one;');
 });
 
 describe('requests that are not for the console', () => {

@@ -3,6 +3,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createRequire } from 'node:module';
 import { dirname, extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { gunzip } from 'node:zlib';
 
 const types: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -152,36 +154,43 @@ export class StaticFiles {
       return;
     }
     const takesGzip = /\bgzip\b/.test(String(request.headers['accept-encoding']));
-    const small = takesGzip ? await contentOf(`${file.path}.gz`) : undefined;
-    const body = small ?? (await contentOf(file.path));
+    const stored = await readFile(file.path).catch(absent);
+    // A file that is being rebuilt may be incomplete.
+    const body =
+      stored !== undefined && file.isCompressed && !takesGzip
+        ? await promisify(gunzip)(stored).catch(() => undefined)
+        : stored;
     if (body === undefined) return refuse(response, site.noSuchFile);
     response.writeHead(found ? 200 : 404, {
       ...head,
-      'content-type': types[extname(file.path)] ?? 'application/octet-stream',
+      'content-type': types[extname(file.name)] ?? 'application/octet-stream',
       'content-length': body.length,
-      ...(small !== undefined && { 'content-encoding': 'gzip' }),
+      ...(file.isCompressed && takesGzip && { 'content-encoding': 'gzip' }),
     });
     response.end(request.method === 'HEAD' ? undefined : body);
   }
 }
 
-/** Returns the first of the named files that exists. */
-async function find(
-  { folder }: Site,
-  names: readonly string[],
-): Promise<{ readonly path: string; readonly etag: string } | undefined> {
-  for (const name of names) {
-    if (folder === undefined || !fileName.test(name)) continue;
-    const path = join(folder, name);
-    const found = await stat(path).catch(absent);
-    if (found?.isFile() !== true) continue;
-    return { path, etag: `"${found.size.toString(36)}-${Math.floor(found.mtimeMs).toString(36)}"` };
-  }
-  return undefined;
+interface Found {
+  readonly name: string;
+  readonly path: string;
+  readonly isCompressed: boolean;
+  readonly etag: string;
 }
 
-function contentOf(path: string): Promise<Buffer | undefined> {
-  return readFile(path).catch(absent);
+/** Returns the first of the named files that exists. The package has most files only as `name.gz`. */
+async function find({ folder }: Site, names: readonly string[]): Promise<Found | undefined> {
+  for (const name of names) {
+    if (folder === undefined || !fileName.test(name)) continue;
+    for (const isCompressed of [true, false]) {
+      const path = join(folder, isCompressed ? `${name}.gz` : name);
+      const found = await stat(path).catch(absent);
+      if (found?.isFile() !== true) continue;
+      const etag = `"${found.size.toString(36)}-${Math.floor(found.mtimeMs).toString(36)}"`;
+      return { name, path, isCompressed, etag };
+    }
+  }
+  return undefined;
 }
 
 /**

@@ -27,6 +27,7 @@ import { lookup } from './documents/lookup.ts';
 import { pointRead } from './documents/point-read.ts';
 import { scan } from './documents/scan.ts';
 import { spill } from './documents/spill.ts';
+import { embedded } from './embedded/embedded.ts';
 import { geo } from './models/geo.ts';
 import { recall } from './models/recall.ts';
 import { relevance } from './models/relevance.ts';
@@ -107,6 +108,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     tpchLarge,
     dashboards,
     testSuite,
+    embedded,
     geo,
     recall,
     relevance,

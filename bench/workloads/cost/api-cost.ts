@@ -1,5 +1,6 @@
-import { connect, type ClientHttp2Session } from 'node:http2';
+import { connect } from 'node:http2';
 import { makeTransport } from '@themisdb/client';
+import { grpcCall } from '../../harness/grpc.ts';
 import { inTurn, load } from '../../harness/percentiles.ts';
 import { startThemis } from '../../harness/themis.ts';
 import { ours, type Workload } from '../../harness/workload.ts';
@@ -48,7 +49,10 @@ export const apiCost: Workload = {
           'FOR a IN authors FILTER a.id >= @id SORT a.id LIMIT 50 RETURN { name: a.name, books: (FOR b IN books FILTER b.author_id == a.id RETURN { title: b.title }) }',
         ),
       ],
-      'gRPC against HTTP, get': [() => grpcGet(session, 'authors/7'), http('/entity/authors/7')],
+      'gRPC against HTTP, get': [
+        async () => void (await grpcCall(session, 'Get', ['authors/7'])),
+        http('/entity/authors/7'),
+      ],
     };
     try {
       for (const statement of tables) await client.sql(statement);
@@ -72,25 +76,3 @@ export const apiCost: Workload = {
     }
   },
 };
-
-/** The message has only the short string `ref`, so it needs no library. */
-function grpcGet(session: ClientHttp2Session, ref: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const check = ({ 'grpc-status': status }: Record<string, unknown>): void => {
-      if (status === '0') resolve();
-      else if (status !== undefined) reject(new Error(`the get has status ${status as string}`));
-    };
-    session
-      .request({
-        ':method': 'POST',
-        ':path': '/themis.v1.DatabaseService/Get',
-        'content-type': 'application/grpc',
-        te: 'trailers',
-      })
-      .on('response', check)
-      .on('trailers', check)
-      .on('error', reject)
-      .resume()
-      .end(Buffer.from([0, 0, 0, 0, 2 + ref.length, 0x0a, ref.length, ...Buffer.from(ref)]));
-  });
-}

@@ -28,7 +28,9 @@ export function probeFlags(folder: string): string[] {
 }
 
 /** A meter of `probe.ts`. */
-export function probe(name: 'heap' | 'retained' | 'hooks'): Meter {
+export function probe(
+  name: 'heap' | 'retained' | 'hooks' | 'calls',
+): (nodes: readonly Pick<ServerProcess, 'pid'>[], folder: string) => ReturnType<Meter> {
   return async (nodes, folder) => {
     const ask = async (word: string): Promise<Counts> => {
       const counts: Counts = {};

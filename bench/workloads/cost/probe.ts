@@ -1,22 +1,57 @@
 // Preloaded into each server of `request-cost`. A connection to its socket ends the running meter, receives that
 // meter's counts, and starts the meter that it names.
 import { createHook } from 'node:async_hooks';
+import { Session } from 'node:inspector';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { GCProfiler, getHeapStatistics } from 'node:v8';
+import {
+  GCProfiler,
+  getHeapSpaceStatistics,
+  getHeapStatistics,
+  type GCProfilerResult,
+} from 'node:v8';
 import { isMainThread } from 'node:worker_threads';
 import type { Counts } from './meters.ts';
+
+/** What reaches the old generation stays until a full collection. */
+function oldBytes(): number {
+  return getHeapSpaceStatistics().find(({ space_name }) => space_name === 'old_space')!
+    .space_used_size;
+}
+
+function oldBytesIn({ heapSpaceStatistics }: GCProfilerResult['statistics'][0]['afterGC']): number {
+  return heapSpaceStatistics.find(({ spaceName }) => spaceName === 'old_space')!.spaceUsedSize;
+}
 
 const meters: Record<string, () => () => Counts> = {
   heap() {
     const profiler = new GCProfiler();
-    const before = getHeapStatistics().used_heap_size;
+    const [before, oldBefore] = [getHeapStatistics().used_heap_size, oldBytes()];
     profiler.start();
     return () => {
-      let bytes = getHeapStatistics().used_heap_size - before;
-      for (const { beforeGC, afterGC } of profiler.stop().statistics)
+      let [bytes, old] = [getHeapStatistics().used_heap_size - before, oldBytes() - oldBefore];
+      for (const { gcType, beforeGC, afterGC } of profiler.stop().statistics) {
         bytes += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
-      return { 'heap kB': bytes / 1000 };
+        if (gcType === 'MarkSweepCompact') old += oldBytesIn(beforeGC) - oldBytesIn(afterGC);
+      }
+      return { 'heap kB': bytes / 1000, 'old bytes': Math.max(0, old) };
+    };
+  },
+  /** Counts the calls of functions in JavaScript. */
+  calls() {
+    const session = new Session();
+    session.connect();
+    session.post('Profiler.enable');
+    session.post('Profiler.startPreciseCoverage', { callCount: true });
+    return () => {
+      let calls = 0;
+      // A session in its own thread is answered at once.
+      session.post('Profiler.takePreciseCoverage', (_, { result }) => {
+        for (const { functions } of result)
+          for (const { ranges } of functions) calls += ranges[0]!.count;
+      });
+      session.disconnect();
+      return { calls };
     };
   },
   /** Needs `--expose-gc`. */

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ours, type Context, type Result, type Workload } from '../../harness/workload.ts';
+import { countEmbedded, countProtocols } from './entry-points.ts';
 import { metrics, probe, probeFlags, systemCalls, type Counts, type Meter } from './meters.ts';
 import { requestKinds, startLayout, warmUp, type RequestKind } from './requests.ts';
 
@@ -9,7 +10,7 @@ const layouts = {
   '3x8': ['get', 'put', 'unique', 'transfer'],
 };
 
-/** The upper limits for one request. */
+/** The upper limits for one request or row. */
 const limits: Readonly<Record<string, Counts>> = {
   'select on 1x1': { promises: 0.1, 'heap kB': 10, 'hand-offs': 0.1, 'system calls': 2.1 },
   'tpcb on 1x1': { promises: 60, 'heap kB': 130, 'hand-offs': 1.5, 'keys written': 8 },
@@ -45,6 +46,16 @@ const limits: Readonly<Record<string, Counts>> = {
     'peer packets': 25,
     requests: 4.2,
   },
+  'read through pg': { 'heap kB': 18, 'old bytes': 600 },
+  'read through pg with literals': { 'heap kB': 20, 'old bytes': 600 },
+  'read through SDK': { 'heap kB': 58, 'old bytes': 600 },
+  'read through HTTP': { 'heap kB': 64, 'old bytes': 600 },
+  'read through GraphQL': { 'heap kB': 54, 'old bytes': 600 },
+  'read through gRPC': { 'heap kB': 90, 'old bytes': 600 },
+  'read through db.sql': { 'heap kB': 44, 'old bytes': 600, calls: 1600 },
+  'row of a long result': { 'heap kB': 2.1, calls: 270 },
+  'update in a loop': { 'heap kB': 30, calls: 1900 },
+  'row of a batch': { 'heap kB': 31, calls: 2200 },
 };
 
 /**
@@ -57,21 +68,30 @@ export const requestCost: Workload = {
   defaults: { warmUp: 2 },
   async *run(context) {
     let [checked, missed] = [0, 0];
-    for (const [layout, names] of Object.entries(layouts)) {
-      const kinds = requestKinds(context, names);
-      if (kinds.length === 0) continue;
-      for await (const [request, counts] of countOn(context, layout, kinds))
-        yield* Object.entries(counts).map(([name, value]): Result => {
-          const [what, limit] = [`${request}: ${name}`, limits[request]?.[name]];
-          if (limit === undefined) return ours(what, value, '');
-          checked++;
-          if (value > limit) missed++;
-          return ours(what, value, '', `limit ${limit}${value > limit ? ', MISSED' : ''}`);
-        });
-    }
+    for await (const [request, counts] of countAll(context))
+      yield* Object.entries(counts).map(([name, value]): Result => {
+        const [what, limit] = [`${request}: ${name}`, limits[request]?.[name]];
+        if (limit === undefined) return ours(what, value, '');
+        checked++;
+        if (value > limit) missed++;
+        return ours(what, value, '', `limit ${limit}${value > limit ? ', MISSED' : ''}`);
+      });
     yield ours('counts above their limit', missed, `of ${checked}`);
   },
 };
+
+const entryPoints = { protocols: countProtocols, embedded: countEmbedded };
+
+async function* countAll(context: Context): AsyncIterable<[request: string, Counts]> {
+  const isAll = context.only.length === 0;
+  const only = context.only.filter((name) => !(name in entryPoints));
+  for (const [layout, names] of isAll || only.length > 0 ? Object.entries(layouts) : []) {
+    const kinds = requestKinds({ ...context, only }, names);
+    if (kinds.length > 0) yield* countOn(context, layout, kinds);
+  }
+  for (const [name, count] of Object.entries(entryPoints))
+    if (isAll || context.only.includes(name)) yield* count(context);
+}
 
 async function* countOn(
   context: Context,

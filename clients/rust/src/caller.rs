@@ -252,7 +252,7 @@ impl Caller {
             let token = lock(&self.renewed).clone();
             let held = call.transaction_header().or_else(|| call.path.strip_prefix("/cursor/"));
             let owner = held.and_then(|id| self.endpoints.owner_of(id));
-            let leader = owner.or_else(|| self.routes.leader_of(call.placement?));
+            let leader = owner.or_else(|| self.routes.leader_of(call.placement?, call.prefers_leader()));
             let index =
                 self.endpoints.pick(call.prefers_leader(), leader.as_deref(), self.routes.is_sharded());
             *last_node = Some(index);

@@ -16,6 +16,8 @@ const REFRESH: Duration = Duration::from_secs(1);
 const QUERIES_MAX: usize = 1000;
 const QUERY_LENGTH_MAX: usize = 4096;
 const COLLECTIONS_MAX: usize = 1000;
+/// The upper half of the ring token of the whole tables.
+const WHOLE: u32 = 1;
 
 /// The client's cached copy of the shard map, which says which node leads each shard. An outdated copy is
 /// harmless, because any node forwards a request to the right one. Every response carries the version of the
@@ -35,6 +37,8 @@ struct State {
     shard_keys: HashMap<String, String>,
     /// The namespaces that are known to be co-located.
     colocated: HashSet<String>,
+    /// The placement of each table that is known to be whole.
+    whole: HashMap<String, Placement>,
     by_uuid: HashSet<String>,
     /// The `X-Themis-Routing-Parameter` of each query text.
     parameters: HashMap<String, String>,
@@ -96,7 +100,7 @@ impl ShardRoutes {
     /// `X-Themis-Placement` and `X-Themis-Shard-Key`.
     pub fn record_rule(&self, header: &str, attribute: &str) {
         let Some((name, rule)) = header.split_once('=') else { return };
-        let State { shard_keys: known, colocated, by_uuid, .. } = &mut *lock(&self.0);
+        let State { shard_keys: known, colocated, whole, by_uuid, .. } = &mut *lock(&self.0);
         if rule == "colocated" {
             if colocated.len() >= COLLECTIONS_MAX {
                 colocated.clear();
@@ -105,6 +109,13 @@ impl ShardRoutes {
             return;
         }
         colocated.remove(name.split('/').next().unwrap_or_default());
+        if whole.len() >= COLLECTIONS_MAX {
+            whole.clear();
+        }
+        match rule.strip_prefix("whole@").and_then(|token| u64::from_str_radix(token, 16).ok()) {
+            Some(token) => whole.insert(name.to_owned(), Placement::Value((token >> 32) as u32)),
+            None => whole.remove(name),
+        };
         if rule != "uuid" {
             by_uuid.remove(name);
         } else if !by_uuid.contains(name) {
@@ -145,11 +156,18 @@ impl ShardRoutes {
         if let Some(key) = entity["_key"].as_str() {
             return Some(format!("{collection}/{key}"));
         }
+        if self.whole(namespace, collection).is_some() {
+            return Some(format!("{collection}/any"));
+        }
         match &entity[lock(&self.0).shard_keys.get(&format!("{namespace}/{collection}"))?] {
             Value::String(text) => Some(format!("{collection}/{}", prefix_of(text))),
             Value::Number(number) if !number.is_f64() => Some(format!("{collection}/{number}")),
             _ => None,
         }
+    }
+
+    fn whole(&self, namespace: &str, collection: &str) -> Option<Placement> {
+        lock(&self.0).whole.get(&format!("{namespace}/{collection}")).copied()
     }
 
     /// Returns the placement of the referenced entity, or `None` if a response has shown that there is only one
@@ -163,11 +181,17 @@ impl ShardRoutes {
         let (collection, key) = reference.split_once(['/', ':'])?;
         if collection.eq_ignore_ascii_case("urn") {
             let Urn { collection, uuid, .. } = reference.parse().ok()?;
+            if let Some(whole) = self.whole(namespace, &collection) {
+                return Some(whole);
+            }
             return Some(if is_keyed(&collection) {
                 Placement::Value(uuid.as_fields().0)
             } else {
                 Placement::Entity(uuid)
             });
+        }
+        if let Some(whole) = self.whole(namespace, collection) {
+            return Some(whole);
         }
         if is_keyed(collection) {
             return key.split(':').next().map(Placement::of_prefix);
@@ -206,13 +230,18 @@ impl ShardRoutes {
         }
     }
 
-    pub fn leader_of(&self, placement: Placement) -> Option<String> {
+    /// Every node reads the whole tables while the first shard has them.
+    pub fn leader_of(&self, placement: Placement, is_write: bool) -> Option<String> {
         let token = match placement {
             Placement::Entity(uuid) => format!("{:016x}", token_of_uuid(&uuid.to_string())),
             Placement::Value(_) => placement.to_string(),
         };
         let ranges = &lock(&self.0).map.ranges;
-        ranges[..ranges.partition_point(|range| range.first <= token)].last()?.leader_url.clone()
+        let count = ranges.partition_point(|range| range.first <= token);
+        if matches!(placement, Placement::Value(WHOLE)) && count == 1 && !is_write {
+            return None;
+        }
+        ranges[..count].last()?.leader_url.clone()
     }
 }
 

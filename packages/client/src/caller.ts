@@ -254,7 +254,7 @@ export class Caller {
     let doubt: Error | undefined;
     for (let attempt = 1; ; attempt++) {
       try {
-        const shardLeader = this.routes.routeOf(placement)?.leaderUrl;
+        const shardLeader = this.routes.leaderOf(placement, prefersLeader(call));
         const origin = endpoints.pick({
           isWrite: prefersLeader(call),
           shardLeader,

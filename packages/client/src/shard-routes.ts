@@ -29,6 +29,8 @@ const collectionsMax = 1000;
 const queriesMax = 1000;
 const queryLengthMax = 8192;
 const tokenLength = 16;
+/** The ring token of the whole tables. */
+const wholeToken = '0000000100000000';
 
 /**
  * The client's cached copy of the shard map, which says which node leads each shard. An outdated copy is
@@ -44,6 +46,8 @@ export class ShardRoutes {
   #nextRefreshMs = 0;
   /** The shard key attribute of each collection that is known to have one, by `namespace/collection`. */
   readonly #withShardKey = new Map<string, string>();
+  /** The ring token of each table that is known to be whole, by `namespace/collection`. */
+  readonly #whole = new Map<string, string>();
   readonly #byUuid = new Set<string>();
   /**
    * For each namespace that is known to keep all its data on one shard, the ring token (hash) that selects
@@ -103,14 +107,16 @@ export class ShardRoutes {
     if (this.#colocated.has(namespace)) return this.#colocated.get(namespace);
     if (looksLikeUrn(reference)) {
       const uuid = tryUuid(reference.slice(-36));
-      const isKeyed = this.#withShardKey.has(`${namespace}/${reference.split(':')[4]}`);
-      return isKeyed ? uuid?.slice(0, 8).padEnd(tokenLength, '0') : uuid;
+      const name = `${namespace}/${reference.split(':')[4]}`;
+      if (this.#whole.has(name)) return this.#whole.get(name);
+      return this.#withShardKey.has(name) ? uuid?.slice(0, 8).padEnd(tokenLength, '0') : uuid;
     }
     const end = reference.search(/[/:]/);
     if (end <= 0) return undefined;
     const [collection, key] = [reference.slice(0, end), reference.slice(end + 1)];
-    if (this.#withShardKey.has(`${namespace}/${collection}`))
-      return tokenText(ringRangeOfPrefix(prefixOfKey(key)).start);
+    const name = `${namespace}/${collection}`;
+    if (this.#whole.has(name)) return this.#whole.get(name);
+    if (this.#withShardKey.has(name)) return tokenText(ringRangeOfPrefix(prefixOfKey(key)).start);
     return uuidOfPlainKey(uuidNamespaceOf(namespace), key);
   }
 
@@ -123,6 +129,7 @@ export class ShardRoutes {
     if (typeof item.ref === 'string') return item.ref;
     const entity = (item.entity ?? {}) as Readonly<Record<string, Value | undefined>>;
     if (typeof entity['_key'] === 'string') return `${item.collection}/${entity['_key']}`;
+    if (this.#whole.has(`${namespace}/${item.collection}`)) return `${item.collection}/any`;
     const encoded = this.#withShardKey.get(`${namespace}/${item.collection}`);
     const attribute = encoded && decodeURIComponent(encoded);
     const prefix = attribute && prefixOfValue(entity[attribute]);
@@ -170,6 +177,9 @@ export class ShardRoutes {
     const [name = '', rule] = header.split('=');
     if (rule === 'colocated') return this.#colocated.has(name) ? undefined : this.#colocate(name);
     this.#colocated.delete(name.split('/')[0]!);
+    if (this.#whole.size >= collectionsMax) this.#whole.clear();
+    if (rule?.startsWith('whole@') === true) this.#whole.set(name, rule.slice(-tokenLength));
+    else this.#whole.delete(name);
     if (this.#byUuid.size >= collectionsMax) this.#byUuid.clear();
     if (rule === 'uuid') this.#byUuid.add(name);
     else this.#byUuid.delete(name);
@@ -184,6 +194,13 @@ export class ShardRoutes {
     const token =
       placement.length === tokenLength ? BigInt(`0x${placement}`) : this.#map.hash(placement);
     return this.#map.routes.findLast(({ first }) => first <= token);
+  }
+
+  /** Returns the URL of the node that serves a call best. Every node reads the whole tables while the first shard has them. */
+  leaderOf(placement: string | undefined, isWrite: boolean): string | undefined {
+    const route = this.routeOf(placement);
+    const isEverywhere = placement === wholeToken && route === this.#map?.routes[0];
+    return isEverywhere && !isWrite ? undefined : route?.leaderUrl;
   }
 
   /** Whether the server has reported that a collection is spread over the shards by uuid. */

@@ -15,6 +15,8 @@ _REFRESH = 1
 _QUERIES_MAX = 1000
 _QUERY_LENGTH_MAX = 4096
 _COLLECTIONS_MAX = 1000
+#: The ring token of the whole tables.
+_WHOLE = "0000000100000000"
 
 _urn = re.compile(r"urn:themis:.*:(.*):([0-9a-f]{8}-[0-9a-f-]{27})", re.IGNORECASE)
 _id = re.compile(r"([^/:]+)[/:](.+)", re.DOTALL)
@@ -37,6 +39,8 @@ class ShardRoutes:
         self._next_refresh = 0.0
         #: The shard key of each collection that is known to have one, by `namespace/collection`.
         self._shard_keys: dict[str, str] = {}
+        #: The ring token of each table that is known to be whole.
+        self._whole: dict[str, str] = {}
         self._by_uuid: set[str] = set()
         #: The `X-Themis-Routing-Parameter` of each query text.
         self._parameters: dict[str, str] = {}
@@ -85,6 +89,12 @@ class ShardRoutes:
             self.colocated[name] = self.colocated.get(name) or _token_of_prefix(name)
             return
         self.colocated.pop(name.partition("/")[0], None)
+        if len(self._whole) >= _COLLECTIONS_MAX:
+            self._whole.clear()
+        if rule.startswith("whole@"):
+            self._whole[name] = rule.partition("@")[2]
+        else:
+            self._whole.pop(name, None)
         if len(self._by_uuid) >= _COLLECTIONS_MAX:
             self._by_uuid.clear()
         if rule == "uuid":
@@ -114,6 +124,8 @@ class ShardRoutes:
         collection, entity = fields.get("collection"), _fields_of(fields.get("entity"))
         if isinstance(key := entity.get("_key"), str):
             return f"{collection}/{key}"
+        if f"{namespace}/{collection}" in self._whole:
+            return f"{collection}/any"
         attribute = self._shard_keys.get(f"{namespace}/{collection}")
         value = entity.get(attribute) if attribute else None
         if isinstance(value, str):
@@ -132,6 +144,8 @@ class ShardRoutes:
         parts = urn or _id.fullmatch(reference)
         if parts is None:
             return None
+        if whole := self._whole.get(f"{namespace}/{parts[1]}"):
+            return whole
         is_keyed = f"{namespace}/{parts[1]}" in self._shard_keys
         if urn:
             return urn[2].lower()[:8] + "0" * 8 if is_keyed else urn[2].lower()
@@ -170,12 +184,14 @@ class ShardRoutes:
             return self.placement_of(namespace, f"{collection}/{value}")
         return self.placement_of_value(str(value))
 
-    def leader_of(self, placement: str | None) -> str | None:
+    def leader_of(self, placement: str | None, *, write: bool) -> str | None:
+        """Every node reads the whole tables while the first shard has them."""
         ranges = self._ranges
         if placement is None or not ranges:
             return None
         token = int(placement, 16) if len(placement) == 16 else token_of_uuid(placement)
-        return ranges[bisect_right(ranges, token, key=lambda each: each[0]) - 1][1]
+        index = bisect_right(ranges, token, key=lambda each: each[0]) - 1
+        return None if placement == _WHOLE and index == 0 and not write else ranges[index][1]
 
 
 def _fields_of(value: object) -> Mapping[str, object]:

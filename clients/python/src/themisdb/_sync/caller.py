@@ -149,7 +149,7 @@ class Caller:
             owner = self._endpoints.owner_of(transaction or call.path.partition("/cursor/")[2])
             origin = self._endpoints.pick(
                 write=call.prefers_leader,
-                shard_leader=owner or self.routes.leader_of(placement),
+                shard_leader=owner or self.routes.leader_of(placement, write=call.prefers_leader),
                 sharded=self.routes.is_sharded,
             )
             try:

@@ -22,7 +22,14 @@ import {
   splitEntityId,
   themisError,
 } from '@themisdb/protocol';
-import { tokenOfShardKey, tokenText, tokenOf, uuidOfKey } from '@themisdb/sharding';
+import {
+  rangesOfHome,
+  tokenOf,
+  tokenOfShardKey,
+  tokenText,
+  uuidOfKey,
+  wholeHome,
+} from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { PostgresSocket } from '../../contract/sql-connections.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
@@ -60,6 +67,8 @@ export class RouterNode {
   readonly #revoked = new Set<string>();
   /** The collections that responses have shown to have a shard key, as `namespace/collection`. */
   readonly #withShardKey = new Set<string>();
+  /** The ring token of each table that is known to be whole. */
+  readonly #whole = new Map<string, string>();
   /** The namespaces that are known to be co-located. */
   readonly #colocated = new Set<string>();
   #roundRobin = 0;
@@ -113,9 +122,17 @@ export class RouterNode {
     const [name, rule] = fields[at + 1]!.split('=') as [string, string];
     if (rule === 'colocated') return void this.#colocated.add(name);
     this.#colocated.delete(name.split('/')[0]!);
+    if (rule.startsWith('whole@')) this.#whole.set(name, rule.split('@')[1]!);
+    else this.#whole.delete(name);
     if (rule === 'shard-key') this.#withShardKey.add(name);
     else this.#withShardKey.delete(name);
   };
+
+  /** Every node reads the whole tables of shard 1, so those reads are spread like any others. */
+  #tokenOfWhole(name: string, method: string): string | undefined {
+    const token = this.#whole.get(name);
+    return method === 'GET' && token === wholeToken ? undefined : token;
+  }
 
   close(): void {
     this.#isClosed = true;
@@ -137,7 +154,9 @@ export class RouterNode {
     const namespace = String(transport.headers['x-themis-namespace'] ?? defaultNamespace);
     const token = this.#colocated.has(namespace)
       ? tokenText(tokenOfShardKey(namespace))
-      : tokenOfPath(path, namespace, this.#withShardKey);
+      : tokenOfPath(path, namespace, this.#withShardKey, (name) =>
+          this.#tokenOfWhole(name, transport.method),
+        );
     do {
       const node = this.#choose(token);
       try {
@@ -208,6 +227,7 @@ function tokenOfPath(
   path: string,
   namespace: string,
   withShardKey: ReadonlySet<string>,
+  tokenOfWhole: (name: string) => string | undefined,
 ): string | undefined {
   const encoded = /^\/entit(?:y|ies)\/(.+)$/.exec(path)?.[1];
   if (encoded === undefined) return undefined;
@@ -217,6 +237,8 @@ function tokenOfPath(
       ? parseUrn(reference)
       : splitEntityId(idOfReference(reference));
     if (id === undefined) return undefined;
+    const whole = tokenOfWhole(`${namespace}/${id.collection}`);
+    if (whole !== undefined) return whole;
     const placement = {
       uuidNamespace: uuidNamespaceOf(namespace),
       // The position depends only on whether the collection has a shard key, so any attribute name will do.
@@ -227,6 +249,8 @@ function tokenOfPath(
     return undefined;
   }
 }
+
+const wholeToken = tokenText(rangesOfHome(wholeHome)[0]!.start);
 
 function sendHealth(transport: RequestTransport, status: Readiness): void {
   const body = `${JSON.stringify({ status, is_router: true })}\n`;

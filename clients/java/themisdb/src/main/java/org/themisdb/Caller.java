@@ -141,7 +141,7 @@ final class Caller {
       Supplier<String> used = token;
       try {
         String owner = endpoints.ownerOf(heldId);
-        String preferred = owner == null ? routes.leaderOf(placement) : owner;
+        String preferred = owner == null ? routes.leaderOf(placement, call.prefersLeader()) : owner;
         String origin = endpoints.pick(call.prefersLeader(), preferred, routes.isSharded());
         JsonNode response = once(origin, call, session, deadline);
         retry.succeeded();

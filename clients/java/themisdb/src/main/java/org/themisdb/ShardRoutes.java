@@ -28,6 +28,9 @@ final class ShardRoutes {
 
   private static final int COLLECTIONS_MAX = 1000;
 
+  /** The ring token of the whole tables. */
+  private static final long WHOLE_TOKEN = 1L << 32;
+
   private static final Pattern urn =
       Pattern.compile("(?i)urn:themis:.*:(.*):([0-9a-f]{8}-[0-9a-f-]{27})");
   private static final Pattern id = Pattern.compile("(?s)([^/:]+)[/:](.+)");
@@ -43,6 +46,9 @@ final class ShardRoutes {
    * selects this shard.
    */
   private final Map<String, String> colocated = new ConcurrentHashMap<>();
+
+  /** The ring token of each table that is known to be whole. */
+  private final Map<String, String> whole = new ConcurrentHashMap<>();
 
   private final Set<String> byUuid = ConcurrentHashMap.newKeySet();
 
@@ -110,6 +116,9 @@ final class ShardRoutes {
       return;
     }
     colocated.remove(parts[0].split("/", 2)[0]);
+    if (whole.size() >= COLLECTIONS_MAX) whole.clear();
+    if (header.contains("=whole@")) whole.put(parts[0], header.split("@", 2)[1]);
+    else whole.remove(parts[0]);
     if (byUuid.size() >= COLLECTIONS_MAX) byUuid.clear();
     if (header.endsWith("=uuid")) byUuid.add(parts[0]);
     else byUuid.remove(parts[0]);
@@ -140,6 +149,7 @@ final class ShardRoutes {
     String collection = item.path("collection").asText();
     JsonNode entity = item.path("entity");
     if (entity.path("_key").isTextual()) return collection + "/" + entity.path("_key").asText();
+    if (whole.containsKey(namespace + "/" + collection)) return collection + "/any";
     String attribute = shardKeys.get(namespace + "/" + collection);
     if (attribute == null) return null;
     JsonNode value = entity.path(attribute);
@@ -159,6 +169,8 @@ final class ShardRoutes {
     boolean isUrn = parts.matches();
     if (!isUrn) parts = id.matcher(reference);
     if (!parts.matches()) return null;
+    String token = whole.get(namespace + "/" + parts.group(1));
+    if (token != null) return token;
     boolean isKeyed = shardKeys.containsKey(namespace + "/" + parts.group(1));
     if (isUrn) {
       String uuid = parts.group(2).toLowerCase(Locale.ROOT);
@@ -196,15 +208,19 @@ final class ShardRoutes {
         : placementOf(namespace, parts[1] + "/" + value.asText());
   }
 
-  /** Returns the URL of the leader of the placement's shard, or null if it is unknown. */
-  String leaderOf(String placement) {
+  /**
+   * Returns the URL of the leader of the placement's shard, or null if it is unknown or of no use.
+   * Every node reads the whole tables while the first shard has them.
+   */
+  String leaderOf(String placement, boolean isWrite) {
     if (placement == null) return null;
     long token =
         placement.length() == 16
             ? Long.parseUnsignedLong(placement, 16)
             : RingToken.ofUuid(placement);
     Map.Entry<Long, String> range = leaders.floorEntry(token);
-    return range == null ? null : range.getValue();
+    if (range == null || (token == WHOLE_TOKEN && range.getKey() == 0 && !isWrite)) return null;
+    return range.getValue();
   }
 
   private static String prefixOf(JsonNode value) {

@@ -21,7 +21,7 @@
 // Y2. A transaction commits only if the position is the one from which it started, so nothing is applied twice.
 import { createHash } from 'node:crypto';
 import { mayRevoke, type AuthRecord } from '@themisdb/auth';
-import { assert, type ValueObject } from '@themisdb/base';
+import { assert, hasCode, type ValueObject } from '@themisdb/base';
 import { indexSpecOf, type OpenDatabase, specOf } from '@themisdb/database';
 import { systemNamespace, type Uuid } from '@themisdb/protocol';
 import {
@@ -346,17 +346,20 @@ export class Round {
     [this.#position, this.#transaction, this.#uncommitted] = [next, undefined, 0];
   }
 
-  #placeNamespaces(): Promise<void> {
-    const { store } = this.#deps.database;
+  async #placeNamespaces(): Promise<void> {
+    const { database, signal } = this.#deps;
+    const { store } = database;
     const { colocated } = this.#head;
-    return store.replaySchema(async (schema) => {
-      for (const name of new Set([...colocated, ...store.catalog().namespaces()]))
-        if (
-          store.catalog().isColocated(name) !== colocated.includes(name) &&
-          store.catalog().collections(name).length === 0
-        )
-          await schema.setColocated(name, colocated.includes(name));
-    });
+    for (const name of new Set([...colocated, ...store.catalog().namespaces()])) {
+      const isWanted = colocated.includes(name);
+      if (store.catalog().isColocated(name) === isWanted) continue;
+      try {
+        await store.setColocated(name, isWanted, { signal, isReplay: true });
+      } catch (error) {
+        // This round may yet drop a collection that is in the way, or another move is running. The next round tries again.
+        if (!hasCode(error, 'MOVE_REFUSED', 'COLLECTION_EXISTS')) throw error;
+      }
+    }
   }
 
   #followNamed(): Promise<void> {

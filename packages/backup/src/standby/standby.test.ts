@@ -368,3 +368,29 @@ test('an idle standby advances without any part, and its backup lacks its key', 
       snapshot.close();
     }
   }));
+
+test('a standby co-locates a namespace that has data, and goes on following it', () =>
+  withPair(async (primary, standby) => {
+    await primary.run(
+      steps[0]!,
+      'CREATE TABLE w (id int PRIMARY KEY); CREATE TABLE k (id int) WITH (shard_key = id)',
+    );
+    await standby.service.follow(address, false, never);
+    await standby.caughtUp();
+    await primary.run('DROP TABLE k');
+    await primary.db.open.store.setColocated('default', true);
+    await primary.run(
+      'UPDATE t SET v = u; INSERT INTO w VALUES (1); CREATE TABLE later AS TABLE t',
+    );
+    for (const text of ['DELETE FROM t WHERE u < 9', 'UPDATE later SET u = -u']) {
+      await standby.caughtUp();
+      await primary.run(text);
+    }
+    await standby.caughtUp();
+    const { store } = standby.db.open;
+    const shards = store
+      .catalog()
+      .collections('default')
+      .map((each) => store.placementOf(each).shard);
+    expect([store.catalog().isColocated('default'), new Set(shards).size]).toEqual([true, 1]);
+  }));

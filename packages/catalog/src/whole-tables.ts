@@ -1,9 +1,12 @@
-import { themisError } from '@themisdb/protocol';
+import { themisError, type TablePlacement } from '@themisdb/protocol';
 import {
   homeOfNamespace,
+  rangesOfHome,
   ringRangeOfPrefix,
+  shardName,
   transitHome,
   wholeHome,
+  type ShardMap,
   type TokenRange,
 } from '@themisdb/sharding';
 import { CatalogIndex, type Catalog, type CollectionInfo, type CollectionSpec } from './catalog.ts';
@@ -70,4 +73,16 @@ export function mustHaveNoGlobalIndex(collections: readonly CollectionInfo[]): v
 /** Whether a plan with these collections needs nothing but whole tables. */
 export function areAllWhole(tables: readonly CollectionInfo[]): boolean {
   return tables.length > 0 && tables.every(({ home }) => home === wholeHome);
+}
+
+/** Returns a ring token of the shard that has all rows of a collection. Undefined if it is divided, or on its way. */
+export function ringTokenOfWhole({ colocatedIn, home }: CollectionInfo): bigint | undefined {
+  if (colocatedIn !== undefined) return ringRangeOfPrefix(colocatedIn).start;
+  return home === undefined || home === transitHome ? undefined : rangesOfHome(home)[0]!.start;
+}
+
+export function placementOf(collection: CollectionInfo, map: ShardMap): TablePlacement {
+  const token = ringTokenOfWhole(collection);
+  if (token !== undefined) return { type: 'whole', shard: shardName(map.shardOf(token)) };
+  return { type: collection.home === undefined ? 'divided' : 'moving' };
 }

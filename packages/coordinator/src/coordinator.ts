@@ -40,6 +40,8 @@ import {
 import {
   hasOnlyWholeTables,
   holdsData,
+  mustBePrimary,
+  placementOf,
   rangeOfNamespace,
   type AlterableSpec,
   type AnalyzerInfo,
@@ -50,7 +52,6 @@ import {
   type GraphSpec,
   type IndexInfo,
   type IndexSpec,
-  mustBePrimary,
 } from '@themisdb/catalog';
 import { BuildPositions } from '@themisdb/storage/log';
 import { RecordPlaces } from '@themisdb/storage/format';
@@ -88,7 +89,7 @@ import type { PriorityHolder } from './locks/retry-priority.ts';
 import { RetryWaits } from './transaction/locks/retry-waits.ts';
 import { OpenViews } from './read/open-views.ts';
 import { KeyMaker } from './transaction/write/key-maker.ts';
-import { themisError } from '@themisdb/protocol';
+import { themisError, type TablePlacement } from '@themisdb/protocol';
 import { TablePlacer } from './moves/table-placer.ts';
 import { isOnFirstShard } from './read/whole-tables.ts';
 
@@ -414,11 +415,12 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   setColocated(namespace: string, isColocated: boolean, how: TableMoveOptions = {}): Promise<void> {
-    return this.#change(async (schema) => {
+    const change = async (schema: SchemaChanges): Promise<void> => {
       if (isColocated) await this.tables.gather(namespace, how);
       const hasData = this.catalog().collections(namespace).some(holdsData);
       await schema.setColocated(namespace, isColocated, hasData ? this.#nowMs : 0);
-    });
+    };
+    return how.isReplay === true ? this.replaySchema(change) : this.#change(change);
   }
 
   isNewlyColocated(namespace: string): boolean {
@@ -428,6 +430,10 @@ export class Coordinator implements Store, ChangeFeed {
 
   get #nowMs(): number {
     return Math.ceil(this.#options.env.clock.nowMs());
+  }
+
+  placementOf(collection: CollectionInfo): TablePlacement {
+    return placementOf(collection, this.shardMap);
   }
 
   setWhole(table: CollectionInfo, isWhole: boolean, how: TableMoveOptions = {}): Promise<void> {

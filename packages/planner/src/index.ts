@@ -11,6 +11,7 @@ export {
 } from './optimizer/advice.ts';
 export { explainPlan, explanationValue } from './optimizer/explain.ts';
 export { optimize, ruleNames } from './optimizer/optimize.ts';
+export { tableText } from './optimizer/index-candidates.ts';
 export { outlineOf } from './optimizer/outline.ts';
 export { ginKeysOfField } from './optimizer/paths/gin.ts';
 export { concealing, type Statistics } from './optimizer/rule.ts';

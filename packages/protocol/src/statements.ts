@@ -97,3 +97,25 @@ export interface SlowQueriesBody {
   readonly queries: readonly SlowQueryBody[];
   readonly unreachable: readonly number[];
 }
+
+/** Whole tables that are written, and how their writes can be spread over the shards. */
+export interface ShardKeyProposal {
+  readonly namespace: string;
+  /** The shard that has these tables. */
+  readonly shard_id: string;
+  readonly tables: readonly string[];
+  /** The key of the first table. Absent if the table has none that is better than its primary key. */
+  readonly shard_key?: string | undefined;
+  /** The recorded calls that write the tables, those that search them, and those among the latter that compare the key. */
+  readonly writes: number;
+  readonly searches: number;
+  readonly searches_by_key: number;
+  /** One ALTER TABLE for each table. */
+  readonly statements: readonly string[];
+}
+
+/** The response of GET /api/admin/shard-keys. */
+export interface ShardKeysBody {
+  readonly proposals: readonly ShardKeyProposal[];
+  readonly unreachable: readonly number[];
+}

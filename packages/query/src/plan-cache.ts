@@ -163,6 +163,7 @@ export class PlanCache {
       get areShardsSpread() {
         return store.fragments.areSpread;
       },
+      placementOf: (collection) => store.placementOf(collection),
       approximateCount: (collection) => store.statistics.approximateCount(collection),
       indexStatistics: (index) => store.statistics.indexStatistics(index),
       estimateSearch: (index, query) => store.statistics.estimateSearch(index, query),

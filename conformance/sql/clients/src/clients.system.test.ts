@@ -47,6 +47,9 @@ const server = await startServer(
   makeConfig({ port: 0, engine: 'memory', 'log-level': 'error', 'cluster-shards': 3 }),
 );
 
+/** With several shards, `\d+` also says where a table lies. */
+const placement = 'Options: placement=whole, shard=shard-001\n';
+
 afterAll(async () => {
   await Promise.all([server.stop(), postgres?.end('SIGQUIT')]);
   rmSync(folder, { recursive: true, force: true });
@@ -86,7 +89,8 @@ test.for(Object.entries({ ...usualTasks, ...(runsAll && moreTasks) }))(
         run(`${psql} -f schema.sql $DATABASE_URL && ${command}`, await createDatabase(each, name)),
       ),
     );
-    expect(found).toBe(expected);
+    expect(found!.includes(placement)).toBe(name === 'psql');
+    expect(found!.replaceAll(placement, '')).toBe(expected);
   },
 );
 
@@ -236,7 +240,7 @@ test('roles, privileges, policies and partitions are described and dumped as by 
       ),
     ),
   );
-  for (const each of found) expect(each).toBe(expected);
+  for (const each of found) expect(each.replaceAll(placement, '')).toBe(expected);
 });
 
 test('a dump leaves out a table that its role cannot see only on request', async ({ skip }) => {
@@ -273,7 +277,9 @@ test('a dump recreates every data model', async ({ skip }) => {
       });
       return JSON.parse(await response.text(), (name, value: unknown) => {
         if (name === 'indexes') return new Set(value as unknown[]);
-        return /^(id|namespace|schemaVersion|count|entries|selectivity|inMemory)$/.test(name)
+        return /^(id|namespace|schemaVersion|placement|count|entries|selectivity|inMemory)$/.test(
+          name,
+        )
           ? undefined
           : value;
       });

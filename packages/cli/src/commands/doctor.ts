@@ -24,12 +24,15 @@ server cannot be reached.`,
     .action((flags: ConnectionFlags & { readonly json: boolean }) =>
       withClient(flags, terminal, async (client) => {
         const examination = await examine(client);
-        const findings = examination.findings.map(({ check, severity, title, advice }) => ({
-          check,
-          severity,
-          title,
-          advice,
-        }));
+        const findings = examination.findings.map(
+          ({ check, severity, title, advice, statements }) => ({
+            check,
+            severity,
+            title,
+            advice,
+            statements,
+          }),
+        );
         terminal.stdout.write(
           flags.json ? `${JSON.stringify({ findings })}\n` : examinationText(examination),
         );

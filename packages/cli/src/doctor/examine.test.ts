@@ -66,3 +66,32 @@ test('a placement policy that is not met is reported with the reason', async () 
   expect(text).toContain('shard key 7 is not met (PlacementUnmet)\n  shard-002 is led by node 1');
   expect(text).not.toContain('acme');
 });
+
+test('the whole tables of a busy leader are named with their statements, in place of a split', async () => {
+  const balance = {
+    ...balanced,
+    busy_leader: { shard_id: 'shard-001', writes_per_second: 1200 },
+    suggestions: [{ type: 'split', from: 'shard-001', reason: 'shard-001 is hot' }],
+  };
+  const proposal = {
+    namespace: 'shop',
+    shard_id: 'shard-001',
+    tables: ['orders', 'lines'],
+    shard_key: 'tenant',
+    writes: 1000,
+    searches: 200,
+    searches_by_key: 190,
+    statements: ['ALTER TABLE orders …', 'ALTER TABLE lines …'],
+  };
+  const textFor = async (proposals: object[]): Promise<string> =>
+    examinationText(await examine(clientOf(balance, Object.assign(topology(), { proposals }))));
+  const other = { ...proposal, tables: ['elsewhere'], shard_id: 'shard-002' };
+  const text = await textFor([proposal, other]);
+  expect(text).toContain(`One leader takes all writes to orders, lines in shop (OneLeaderWrites)
+  shard-001 commits 1200 transactions a second. To spread the writes, add the shard key tenant, on which 95 % of the recorded searches filter:
+    ALTER TABLE orders …;
+    ALTER TABLE lines …;
+`);
+  expect(text).not.toMatch(/HotShard|elsewhere/);
+  expect(await textFor([])).toContain('(HotShard)');
+});

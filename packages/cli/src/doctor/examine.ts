@@ -55,6 +55,7 @@ export function examinationText({ topology: { nodes, shards }, findings }: Exami
   return `${head}${blocks.join('')}\nEach name in parentheses has a runbook in docs/how-to/troubleshoot.md.\n`;
 }
 
-export function findingText({ severity, check, title, advice }: Finding): string {
-  return `\n${severity}: ${title} (${check})\n  ${advice}\n`;
+export function findingText({ severity, check, title, advice, statements = [] }: Finding): string {
+  const lines = statements.map((each) => `    ${each};\n`).join('');
+  return `\n${severity}: ${title} (${check})\n  ${advice}\n${lines}`;
 }

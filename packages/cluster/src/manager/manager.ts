@@ -7,7 +7,13 @@ import { type CollectionInfo } from '@themisdb/catalog';
 import { type TableMoveOptions } from '@themisdb/storage';
 import type { NodeAddress } from '../state/node-address.ts';
 import type { LogFollower } from '../directory/log-follower.ts';
-import { splitForSize, suggestionsFor, type Suggestion } from '../placement/advice.ts';
+import {
+  busyLeaderOf,
+  splitForSize,
+  suggestionsFor,
+  type BusyLeader,
+  type Suggestion,
+} from '../placement/advice.ts';
 import { mayHold } from '../state/node-limits.ts';
 import { movesFor, type Resharding } from '../placement/range-moves.ts';
 import { defaultRuleOf, runningJob, storedMap, type ClusterState } from '../state/cluster-state.ts';
@@ -45,9 +51,16 @@ export class Manager {
   readonly placer: Placer;
   readonly policies: Policies;
   readonly metadata: Metadata;
-  readonly load: ShardRates = new ShardRates();
+  readonly load: ShardRates = new ShardRates(
+    ({ shard_requests = [] }) => new Map(shard_requests.map((count, n) => [n + 1, count])),
+  );
   /** The splits and merges that the most recent load measurement suggests. */
   suggestions: readonly Suggestion[] = [];
+  busyLeader: BusyLeader | undefined;
+  readonly #writes = new ShardRates(
+    ({ shard_commits = {} }) =>
+      new Map(Object.entries(shard_commits).map(([shard, count]) => [Number(shard), count])),
+  );
   readonly #context: ManagerContext;
   readonly #task: PeriodicTask;
   readonly #follower: ManagerOptions['follower'];
@@ -313,15 +326,19 @@ export class Manager {
     const { env, ranges, settings } = this.#context;
     const { shardRules = {} } = state;
     const since = `${state.manager.term} ${state.jobs.at(-1)?.id}`;
-    if (since !== this.#measuredSince || runningJob(state) !== undefined) this.load.clear();
+    for (const rates of [this.load, this.#writes]) {
+      if (since !== this.#measuredSince || runningJob(state) !== undefined) rates.clear();
+      rates.note(env.clock.monotonicMs(), responses);
+    }
     this.#measuredSince = since;
-    this.load.note(env.clock.monotonicMs(), responses);
     const load = {
       map: ranges.shardMap,
       rates: this.load.rates,
       nodes: responses.filter((status) => hasRole(status, 'shard')).length,
       hotRate: settings.hotRequestsPerSecond,
     };
+    const { isSettled, rates } = this.#writes;
+    this.busyLeader = isSettled ? busyLeaderOf({ ...load, rates }) : undefined;
     const divisible = new Map(
       [...bytes].map(([id, size]) => [id, size - (wholeTables.get(id)?.bytes ?? 0)]),
     );
@@ -331,7 +348,7 @@ export class Manager {
       responses.length === seen.statuses.size;
     this.#forSize = runningJob(state)
       ? undefined
-      : (suggestionForWholeTables(ranges.shardMap, wholeTables, isFirstAllowed) ??
+      : (suggestionForWholeTables(ranges.shardMap, wholeTables, isFirstAllowed, state.policies) ??
         splitForSize({ ...load, ...settings, bytes: divisible, shardRules }));
     const forLoad = this.load.isSettled ? suggestionsFor(load) : [];
     // A merge could undo a split that was made for size.

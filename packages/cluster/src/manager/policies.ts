@@ -1,6 +1,6 @@
 import { isThemisError } from '@themisdb/base';
-import { shardName } from '@themisdb/sharding';
-import { liesWithNamespace, type CollectionInfo, CatalogIndex } from '@themisdb/catalog';
+import { homeAt, shardName } from '@themisdb/sharding';
+import { byHome, CatalogIndex, liesWithNamespace, type CollectionInfo } from '@themisdb/catalog';
 import { scatteredIndexOf, whyUnconfined } from '../placement/confinement.ts';
 import type { PlacedNode } from '../placement/next-move.ts';
 import {
@@ -164,6 +164,12 @@ export class Policies {
         return catalog.namespaces().includes(subject.name)
           ? `the namespace is not co-located; run themisdb colocate ${subject.name} first`
           : `the namespace does not exist; create it with themisdb colocate ${subject.name}`;
+      const [inTheWay] =
+        subject.type === 'shard_key'
+          ? catalog.lookupStored(byHome, homeAt(rangeOfSubject(subject)))
+          : [];
+      if (inTheWay !== undefined && !catalog.isColocated(inTheWay.namespace))
+        return `the whole tables of the namespace ${inTheWay.namespace} lie in the range of this value, and would move with it; divide them or co-locate the namespace first`;
       const isLeftBehind = ({ info }: { readonly info: CollectionInfo }): boolean =>
         info.namespace === subject.name && !liesWithNamespace(info);
       if (

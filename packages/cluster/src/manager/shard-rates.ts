@@ -1,9 +1,12 @@
 import type { NodeStatus } from '../nodes/topology.ts';
 
+/** By shard. */
+type Counts = ReadonlyMap<number, number>;
+
 interface Sample {
   readonly atMs: number;
-  /** For each node, the number of requests per shard since the node started. */
-  readonly counts: ReadonlyMap<number, readonly number[]>;
+  /** For each node, its counts since it started. */
+  readonly counts: ReadonlyMap<number, Counts>;
 }
 
 /**
@@ -12,34 +15,38 @@ interface Sample {
  */
 const samplesKept = 10;
 
-/** Computes the requests per second of each shard from the counters of all nodes. */
+/** Computes a rate per second for each shard from the counters of all nodes. */
 export class ShardRates {
+  readonly #countsOf: (status: NodeStatus) => Counts;
   #samples: Sample[] = [];
+
+  constructor(countsOf: (status: NodeStatus) => Counts) {
+    this.#countsOf = countsOf;
+  }
 
   /** Whether there are enough samples to act on the rates. */
   get isSettled(): boolean {
     return this.#samples.length === samplesKept;
   }
 
-  /** Shards without requests are left out. */
+  /** Idle shards are left out. */
   get rates(): ReadonlyMap<number, number> {
     const rates = new Map<number, number>();
     const [first, last] = [this.#samples[0], this.#samples.at(-1)];
     if (first === undefined || last === undefined || last.atMs === first.atMs) return rates;
     for (const [node, counts] of last.counts) {
-      const before = first.counts.get(node) ?? [];
-      counts.forEach((count, n) => {
+      for (const [shard, count] of counts) {
         // The difference is negative if the node has restarted, which resets its counters.
-        const added = count - (before[n] ?? count);
+        const added = count - (first.counts.get(node)?.get(shard) ?? count);
         if (added > 0)
-          rates.set(n + 1, (rates.get(n + 1) ?? 0) + (1000 * added) / (last.atMs - first.atMs));
-      });
+          rates.set(shard, (rates.get(shard) ?? 0) + (1000 * added) / (last.atMs - first.atMs));
+      }
     }
     return rates;
   }
 
   note(atMs: number, statuses: readonly NodeStatus[]): void {
-    const counts = new Map(statuses.map(({ id, shard_requests = [] }) => [id, shard_requests]));
+    const counts = new Map(statuses.map((status) => [status.id, this.#countsOf(status)]));
     this.#samples = [...this.#samples, { atMs, counts }].slice(-samplesKept);
   }
 

@@ -41,6 +41,8 @@ export interface NodeReport {
    * shard 1.
    */
   readonly shard_requests: readonly number[];
+  /** The commits that the node has applied since startup to each shard that it leads, by shard number. */
+  readonly shard_commits?: Readonly<Record<number, number>> | undefined;
   /** The approximate size in bytes of each shard that the node leads, by shard number. Small shards are left out. */
   readonly shard_bytes: Readonly<Record<number, number>>;
   /** The whole tables on those shards. */
@@ -50,9 +52,16 @@ export interface NodeReport {
 /** What the leader of a shard reports about its tables that have a home. */
 export interface WholeTables {
   readonly bytes: number;
-  /** Present if the tables of one home exceed the bound. Without a table, the namespace should get a home of its own. */
+  /** Present if the tables of one home exceed the bound: the largest namespace, and its largest table. */
   readonly excess?:
-    { readonly bytes: number; readonly namespace: string; readonly table?: string } | undefined;
+    | {
+        readonly bytes: number;
+        readonly namespace: string;
+        readonly table: string;
+        /** Whether the namespace should rather get a home of its own. */
+        readonly movesWhole: boolean;
+      }
+    | undefined;
 }
 
 /** The Raft status of a replica. */

@@ -1,6 +1,6 @@
 import { equalArcs } from '@themisdb/sharding';
 import { expect, test } from 'vitest';
-import { splitForSize, suggestionsFor } from './advice.ts';
+import { busyLeaderOf, splitForSize, suggestionsFor } from './advice.ts';
 
 test.each([
   ['an even load', 3, [2000, 2100, 1900, 2000], []],
@@ -34,4 +34,15 @@ test.each([
     shardBytesMax: 1000,
   });
   expect(found).toEqual(wanted && expect.objectContaining(wanted));
+});
+
+test.each([
+  ['few writes', 3, [900], undefined],
+  ['a lone node', 1, [5000], undefined],
+  ['even writes', 3, [2000, 2100, 1900], undefined],
+  ['one shard on three nodes', 3, [1500], { shard: 1, writesPerSecond: 1500 }],
+  ['one of several shards', 3, [100, 3000, 200], { shard: 2, writesPerSecond: 3000 }],
+])('the leader that limits the writes: %s', (_, nodes, perSecond, wanted) => {
+  const rates = new Map(perSecond.map((rate, n) => [n + 1, rate]));
+  expect(busyLeaderOf({ map: equalArcs(rates.size), rates, nodes, hotRate: 1000 })).toEqual(wanted);
 });

@@ -79,6 +79,19 @@ export function suggestionsFor({ map, rates, nodes, hotRate }: Load): readonly S
   return suggestions;
 }
 
+export interface BusyLeader {
+  readonly shard: number;
+  readonly writesPerSecond: number;
+}
+
+/** Finds the shard whose leader limits the writes: it gets many, and over twice the average of the other nodes. */
+export function busyLeaderOf({ rates, nodes, hotRate }: Load): BusyLeader | undefined {
+  const [[shard, rate] = [0, 0], ...others] = [...rates].sort(([, a], [, b]) => b - a);
+  const rest = others.reduce((sum, [, each]) => sum + each, 0);
+  const isBusy = nodes > 1 && rate >= hotRate && rate > (2 * rest) / (nodes - 1);
+  return isBusy ? { shard, writesPerSecond: Math.round(rate) } : undefined;
+}
+
 export interface Sizes {
   readonly map: ShardMap;
   /** The size in bytes, by shard, without the whole tables, which no split would divide. */

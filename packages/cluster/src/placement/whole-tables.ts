@@ -3,13 +3,16 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import {
   catalogShardId,
   rangesOfHome,
+  ringRangeOfPrefix,
   shardName,
   transitHome,
   wholeHome,
   type ShardMap,
 } from '@themisdb/sharding';
 import type { WholeTables } from '../nodes/topology.ts';
+import type { Policy } from '../state/cluster-state.ts';
 import type { Suggestion } from './advice.ts';
+import { overlaps, rangeOfSubject } from './policy-moves.ts';
 import { systemRangeEnd } from './range-moves.ts';
 
 const sum = (sizes: readonly (readonly [unknown, number])[]): number =>
@@ -48,18 +51,28 @@ export function reportOnWholeTables(
   const database = largestGroup(crowd, ({ namespace }) => namespace);
   const [{ namespace, name, home }] = largestGroup(database, ({ id }) => id)[0]!;
   const movesWhole = home === wholeHome && sum(database) <= bytesMax / 2;
-  return { bytes: total, excess: { bytes, namespace, ...(!movesWhole && { table: name }) } };
+  return { bytes: total, excess: { bytes, namespace, table: name, movesWhole } };
 }
 
-/** @param isFirstAllowed Whether every node may store data of users. */
+/**
+ * @param isFirstAllowed Whether every node may store data of users.
+ * @param policies The range of a namespace is also that of a shard key value with its name, which may have a policy.
+ */
 export function suggestionForWholeTables(
   map: ShardMap,
   reports: ReadonlyMap<number, WholeTables>,
   isFirstAllowed: boolean,
+  policies: readonly Policy[] = [],
 ): Suggestion | undefined {
   for (const [from, { excess }] of reports) {
     if (excess === undefined) continue;
-    const { bytes, namespace, table } = excess;
+    const { bytes, namespace, movesWhole } = excess;
+    const isTaken = policies.some(
+      ({ subject }) =>
+        subject.type === 'shard_key' &&
+        overlaps(rangeOfSubject(subject), ringRangeOfPrefix(namespace)),
+    );
+    const table = movesWhole && !isTaken ? undefined : excess.table;
     const reason = `the whole tables on ${shardName(from)} take ${Math.round(bytes / 1e6)} MB, more than cluster.wholeBytesMax`;
     return {
       type: table === undefined ? 'gather' : 'divide',

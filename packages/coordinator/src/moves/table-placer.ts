@@ -75,14 +75,13 @@ export class TablePlacer {
     return this.#move(tables, homeOfNamespace(namespace), how);
   }
 
+  /** The error has no size, which would tell a tenant about the others. */
   async #mustFit(tables: readonly CollectionInfo[]): Promise<void> {
     const { wholeBytesMax } = this.#deps;
     let bytes = 0;
     for (const table of tables) bytes += await this.#deps.bytesOf(table);
     if (bytes > wholeBytesMax || wholeBytesMax === 0)
-      throw refused(
-        `the whole tables would take ${Math.ceil(bytes / 1e6)} MB together, but cluster.wholeBytesMax allows ${Math.floor(wholeBytesMax / 1e6)} MB`,
-      );
+      throw refused('the whole tables would then exceed cluster.wholeBytesMax');
   }
 
   async #move(tables: readonly CollectionInfo[], home: Home, how: TableMoveOptions): Promise<void> {

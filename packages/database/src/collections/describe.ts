@@ -1,18 +1,19 @@
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
 import {
+  builtInCollation,
   declaredFields,
+  holdsData,
+  partitionLeaves,
   publicVersionOf,
+  sqlKindOf,
+  sqlNameOf,
+  sqlSchemaOf,
+  withStoredSql,
   type Catalog,
   type CollectionInfo,
   type ColumnSpec,
   type IndexInfo,
-  partitionLeaves,
-  sqlKindOf,
-  sqlNameOf,
-  sqlSchemaOf,
   type StoredSql,
-  withStoredSql,
-  builtInCollation,
 } from '@themisdb/catalog';
 import { sqlIndexNameOf, vectorSpecOf, type Store } from '@themisdb/storage';
 import { domainOf, encodingOf, externalValue, sqlColumnType } from '@themisdb/models';
@@ -84,6 +85,7 @@ export function describeCollection(
           0,
         ),
     schemaVersion: publicVersionOf(collection),
+    ...(holdsData(collection) && { placement: store.placementOf(collection) }),
   } as CollectionBody;
 }
 

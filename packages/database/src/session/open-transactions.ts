@@ -177,6 +177,7 @@ export class OpenTransactions {
     const all = {
       ...options,
       namespace,
+      scope: { namespace, isWhole: false },
       priorityLock: turn,
       lockTimeoutMs: tokenLimits?.tokenLockWaitMs,
       locksOnlyWrittenRows: tokenLimits !== undefined,

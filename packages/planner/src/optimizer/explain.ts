@@ -27,6 +27,7 @@ import { strategyOf, type Strategy } from '../plan/strategy.ts';
 import { nestedOf } from '../plan/variables.ts';
 import { routeOf, usesGlobalIndex } from '../plan/route.ts';
 import { shownField } from './index-fields.ts';
+import { placementsOf } from './placements.ts';
 
 /** Builds the EXPLAIN output, as text and as structured data. */
 export function explainPlan(
@@ -42,10 +43,11 @@ export function explainPlan(
     access: kind,
   });
   const strategy = statistics.shards === 1 ? undefined : strategyOf(plan);
+  const placements = statistics.shards === 1 ? [] : placementsOf(plan, statistics);
   const warnings = plan.warnings.map((warning): QueryWarning => ({ ...warning }));
   return {
     nodes,
-    planText: planText(nodes, applied, strategy),
+    planText: planText(nodes, applied, strategy, placements),
     estimatedCost: last.cost,
     estimatedRows: last.rows,
     rules: applied,
@@ -53,6 +55,7 @@ export function explainPlan(
     warnings,
     modifies: plan.modifies,
     ...(strategy && { strategy }),
+    ...(placements.length > 0 && { placements }),
     ...(plan.isSql === true && { tree: planTreeOf(plan.root, nodes, policies) }),
   };
 }
@@ -114,6 +117,7 @@ function planText(
   nodes: readonly ExplainedNode[],
   applied: readonly string[],
   strategy: Strategy | undefined,
+  placements: readonly string[],
 ): string {
   const lines = nodes.map(({ depth, text, estimatedRows }) => {
     const rows = `~${formatRows(estimatedRows)}`;
@@ -121,7 +125,9 @@ function planText(
   });
   const rules = applied.length === 0 ? [] : [`rules: ${applied.join(', ')}`];
   const shards = strategy === undefined ? [] : [`strategy: ${strategy}`];
-  return [...lines, ...rules, ...shards].join('\n');
+  return [...lines, ...rules, ...shards, ...placements.map((each) => `placement: ${each}`)].join(
+    '\n',
+  );
 }
 
 function formatRows(rows: number): string {

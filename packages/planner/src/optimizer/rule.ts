@@ -1,6 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { CollectionInfo, IndexInfo, IndexStatistics } from '@themisdb/catalog';
+import type { TablePlacement } from '@themisdb/protocol';
 import { type Pipeline, type Plan, type PlanNode } from '../plan/node.ts';
 import { policyCosts } from './cost-factors.ts';
 import type { Parameters } from './statistics/parameters.ts';
@@ -41,6 +42,7 @@ export interface Statistics {
   readonly shards: number;
   /** Whether there are several, and another node leads one of them. */
   readonly areShardsSpread: boolean;
+  placementOf?(collection: CollectionInfo): TablePlacement;
   approximateCount(collection: CollectionInfo): number;
   indexStatistics(index: IndexInfo): IndexStatistics;
   /** Estimates the number of rows that a search returns. */

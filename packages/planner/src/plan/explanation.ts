@@ -13,6 +13,8 @@ export interface Explanation {
   readonly modifies: boolean;
   /** Present only if the data is on several shards. */
   readonly strategy?: Strategy;
+  /** Likewise: where the collections lie, as in `whole on shard-001 (users, posts)`. */
+  readonly placements?: readonly string[];
   /** Present only for SQL. */
   readonly tree?: PlanTree;
   /** Present only for SQL, without a profile: whether the statement runs as a program, and otherwise why not. */

@@ -121,6 +121,13 @@ export interface ForeignKeyBody {
   readonly onDelete?: 'restrict' | 'cascade' | 'set null';
 }
 
+/** Where the rows of a collection lie: on one shard, on all shards, or on their way from one placement to another. */
+export interface TablePlacement {
+  readonly type: 'whole' | 'divided' | 'moving';
+  /** Only for a whole one. */
+  readonly shard?: string;
+}
+
 export interface CollectionBody extends CollectionSpecBody {
   readonly id: number;
   readonly namespace: string;
@@ -130,6 +137,8 @@ export interface CollectionBody extends CollectionSpecBody {
   /** An estimate, or 0 under row-level security. GET /collections/{name}?count=exact returns the exact count. */
   readonly count: number;
   readonly schemaVersion: number;
+  /** A view has none. */
+  readonly placement?: TablePlacement;
   /** Set if SQL has defined it. `kind` is `table`, `view` or `materialized view`. */
   readonly sql?: {
     readonly kind: string;

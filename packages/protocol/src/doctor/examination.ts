@@ -7,6 +7,8 @@ import { durationText } from '../duration.ts';
 import { checkHealth, type CheckedTopology, type IncidentsBody } from '../health.ts';
 import { followerFindings, incidentFindings, type Finding } from './incident-findings.ts';
 import { policyName, type PlacementStatus } from '../placement.ts';
+import type { ShardKeysBody } from '../statements.ts';
+import { writeFindings, type BusyLeader } from './write-findings.ts';
 
 export interface ExaminedTopology extends CheckedTopology {
   /** The node that has responded. */
@@ -22,6 +24,7 @@ export interface ExaminedBalance {
   readonly state: 'balanced' | 'moving' | 'paused' | 'stuck';
   readonly problem?: string;
   readonly warning?: string;
+  readonly busy_leader?: BusyLeader;
   readonly suggestions: readonly {
     readonly type: string;
     readonly from: string;
@@ -36,6 +39,7 @@ export type ReadReport = <Body>(path: string, timeoutMs: number) => Promise<Body
 const timeoutsMs: Readonly<Record<string, number>> = {
   incidents: 30_000,
   'backups/status': 30_000,
+  'shard-keys': 30_000,
 };
 const managerTimeoutMs = 10_000;
 
@@ -50,10 +54,10 @@ export async function examineReports(
   async function examine<Body>(
     report: string,
     check: string,
-    findingsOf: (body: Body) => Finding[],
+    findingsOf: (body: Body) => Finding[] | Promise<Finding[]>,
   ): Promise<Finding[]> {
     try {
-      return findingsOf(
+      return await findingsOf(
         await read<Body>(`/api/admin/${report}`, timeoutsMs[report] ?? managerTimeoutMs),
       );
     } catch (error) {
@@ -63,16 +67,24 @@ export async function examineReports(
       return hasCode(error, 'PERMISSION_DENIED') ? [] : [finding];
     }
   }
+  async function examineBalance(balance: ExaminedBalance): Promise<Finding[]> {
+    const { busy_leader: busy } = balance;
+    if (busy === undefined) return balanceFindings(topology, balance);
+    const ofWrites = await examine<ShardKeysBody>('shard-keys', 'OneLeaderWrites', (body) =>
+      writeFindings(busy, body),
+    );
+    // No split divides a whole table.
+    const suggestions = balance.suggestions.filter(
+      ({ from }) => ofWrites.length === 0 || from !== busy.shard_id,
+    );
+    return [...balanceFindings(topology, { ...balance, suggestions }), ...ofWrites];
+  }
   // The manager is the leader of the first shard, and the positions of followers can be on any shard.
   const hasManager = shards[0]!.leader !== null;
   const found = await Promise.all([
     examine<IncidentsBody>('incidents', 'ServerErrors', (body) => incidentFindings(body.nodes)),
     examine('backups/status', 'BackupFailing', backupFindings),
-    hasManager
-      ? examine<ExaminedBalance>('rebalance', 'MoveStuck', (body) =>
-          balanceFindings(topology, body),
-        )
-      : [],
+    hasManager ? examine('rebalance', 'MoveStuck', examineBalance) : [],
     hasManager && nodes.some(({ region }) => region !== undefined)
       ? examine('placement', 'PlacementUnmet', placementFindings)
       : [],

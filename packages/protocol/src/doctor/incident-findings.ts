@@ -5,6 +5,8 @@ import type { DamageBody, HealthFinding, NodeIncidents } from '../health.ts';
 /** `check` is the name of an alert or of a runbook. */
 export interface Finding extends Pick<HealthFinding, 'severity' | 'title' | 'advice'> {
   readonly check: string;
+  /** The SQL that follows the advice. */
+  readonly statements?: readonly string[] | undefined;
 }
 
 /** The thresholds in this file are those of the rules in deploy/prometheus. */

@@ -473,7 +473,7 @@ export interface QueryAccess {
   readonly entity: { readonly collection: string; readonly key: string } | undefined;
 }
 
-export interface QueryProfile extends Pick<Explanation, 'tree' | 'strategy'> {
+export interface QueryProfile extends Pick<Explanation, 'tree' | 'strategy' | 'placements'> {
   readonly planText: string;
   readonly nodes: readonly ProfiledNode[];
   readonly phases: { readonly planMs: number; readonly executeMs: number };

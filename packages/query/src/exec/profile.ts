@@ -154,12 +154,12 @@ export function profileOf(
       },
     ];
   });
-  const { tree, strategy } = explanation;
+  const { tree, strategy, placements } = explanation;
   return {
     planText: profileText(nodes),
     nodes,
     phases,
-    ...(tree && { tree, ...(strategy && { strategy }) }),
+    ...(tree && { tree, ...(strategy && { strategy }), ...(placements && { placements }) }),
   };
 }
 

@@ -138,7 +138,7 @@ export class TestDatabase {
     const values = toValue(params) as ValueObject;
     const { planText } = this.engine.explain({ text, params: values, namespace: 'default' });
     // Script output must not depend on the number of shards.
-    return planText.replace(/\nstrategy: .*/, '');
+    return planText.replace(/\n(strategy|placement): .*/g, '');
   }
 }
 

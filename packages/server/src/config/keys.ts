@@ -671,7 +671,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 1,
     max: 1_000_000_000,
     summary:
-      'A split is suggested for a shard that exceeds this request rate and also has twice the load of the other shards.',
+      'A split is suggested for a shard that exceeds this request rate and also has twice the load of the other shards. At this rate of writes, `themisdb doctor` proposes shard keys.',
   },
   'cluster.autoReshard': {
     type: 'choice',

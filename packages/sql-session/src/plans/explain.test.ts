@@ -36,6 +36,7 @@ test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
               Filter: (total > 990)
               Rows Read: 1000
       Distribution: scatter-gather
+      Placement: divided (orders)
       Advice: CREATE INDEX ON orders (total);
 
       SELECT o.id, email FROM users u JOIN orders o ON user_id = u.id ORDER BY o.id DESC LIMIT 5
@@ -48,6 +49,7 @@ test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
                     Index Cond: (u.id = o.user_id)
                     Rows Read: 5
       Distribution: cross-shard join
+      Placement: divided (users, orders)
 
       SELECT email, count(o.id) FROM users u LEFT JOIN orders o ON user_id = u.id AND meta->>'k' <> '1' GROUP BY 1 HAVING sum(o.id) > 2100 ORDER BY 2
       Sort (actual rows=25 loops=1)
@@ -64,6 +66,7 @@ test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
                           Rows Read: 1000
                           Values without Kernel: 3998
       Distribution: cross-shard join
+      Placement: divided (users, orders)
 
       UPDATE orders SET status = 'new' WHERE id = (SELECT max(id) FROM users WHERE email LIKE 'u29%')
       Update on orders (actual rows=1 loops=1)
@@ -79,6 +82,7 @@ test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
               Index Cond: (orders.id = (InitPlan 1))
               Rows Read: 1
       Distribution: cross-shard join
+      Placement: divided (orders, users)
       "
     `);
     const { columns, rows } = await sql.outcome(

@@ -12,6 +12,7 @@ export interface CommonSettings {
   readonly lockTimeoutMs: number | undefined;
   readonly statementTimeoutMs: number | undefined;
   readonly idleTimeoutMs: number | undefined;
+  readonly applicationName: string | undefined;
   readonly consistency: string;
   readonly shardKey: string | undefined;
   readonly searchPath: string;
@@ -40,6 +41,7 @@ export function commonSettingsOf(get: Lookup, trusted: Lookup): CommonSettings {
     statementTimeoutMs: timeoutMs('statement_timeout'),
     idleTimeoutMs: timeoutMs('idle_in_transaction_session_timeout'),
     consistency: get('themis.consistency')!,
+    applicationName: get('application_name'),
     shardKey: get('themis.shard_key'),
     searchPath: get('search_path')!,
     timeZone: get('timezone')!,

@@ -46,6 +46,7 @@ export function explainRows(
   const phases = options.summary ? profile?.phases : undefined;
   const totals: Fields = {
     Distribution: plan.strategy,
+    Placement: plan.placements,
     // Like the costs, it depends on the sizes of the tables. Only the operators can measure their nodes.
     Executor: !options.costs
       ? undefined

@@ -161,6 +161,10 @@ export class SessionCatalog implements SqlCatalog {
     return { name, oid: isAlias ? builtInDatabaseOids[name]! : databaseOid(this.whole, namespace) };
   }
 
+  get applicationName(): string {
+    return this.#scope.parameters.common.applicationName ?? '';
+  }
+
   get userName(): string {
     return this.roles.nameOf(this.statement?.principal ?? this.roles.current);
   }

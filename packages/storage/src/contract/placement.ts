@@ -24,4 +24,6 @@ export interface TableMoveOptions {
   readonly signal?: AbortSignal | undefined;
   /** For an operator's request, which only starts the manager's job: the options of that job. */
   readonly job?: object | undefined;
+  /** Set if a standby co-locates a namespace, which it may do although it is read-only. */
+  readonly isReplay?: boolean | undefined;
 }

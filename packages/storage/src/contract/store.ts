@@ -1,5 +1,5 @@
 import type { Value, ValueObject, Awaitable } from '@themisdb/base';
-import type { Uuid } from '@themisdb/protocol';
+import type { TablePlacement, Uuid } from '@themisdb/protocol';
 import type {
   AlterableSpec,
   AnalyzerInfo,
@@ -91,6 +91,8 @@ export interface Store {
   };
   readonly storedCode: StoredCodeHost;
   readonly placement: Placement | undefined;
+  /** Where the rows of a collection lie, as this node last saw it. */
+  placementOf(collection: CollectionInfo): TablePlacement;
   /** For a transaction of `beginSnapshot` on all shards: the owners of the ring, and the error of each unavailable shard. */
   shardsOf(snapshot: Transaction): {
     readonly map: ShardMap;
@@ -189,7 +191,7 @@ export interface Store {
       schema: Pick<
         Store,
         'createIndex' | 'createGraph' | 'dropGraph' | 'createAnalyzer' | 'dropAnalyzer'
-      > & { setColocated(namespace: string, isColocated: boolean): Promise<void> },
+      >,
     ) => Promise<Result>,
   ): Promise<Result>;
 

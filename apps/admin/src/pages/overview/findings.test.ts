@@ -55,3 +55,11 @@ test('a stuck subscription needs attention, and an inactive slot does not', () =
     { title: { en: 'The subscription b is stuck' }, meaning: { en: 'a column is missing' } },
   ]);
 });
+
+test('a finding keeps the statements that mend it', () => {
+  const statements = ["ALTER TABLE orders SET (shard_key = 'tenant')"];
+  const finding = { check: 'OneLeaderWrites', title: 'Busy', advice: 'Add a key:', statements };
+  expect(findingsOf(cluster(5), [{ ...finding, severity: 'warning' }])).toMatchObject([
+    { title: { de: 'Ein Leader begrenzt das Schreiben' }, statements },
+  ]);
+});

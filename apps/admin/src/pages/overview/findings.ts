@@ -13,6 +13,7 @@ export interface Finding {
   readonly state: 'attention' | 'broken';
   readonly title: Words<string>;
   readonly meaning: Words<string>;
+  readonly statements?: readonly string[] | undefined;
 }
 
 /** Translates the findings of `themisdb doctor`, given those that need more than the topology. The most severe come first. */
@@ -31,7 +32,7 @@ export function findingsOf(
 }
 
 function translated(
-  { check, severity, title, advice }: Reported,
+  { check, severity, title, advice, statements }: Reported,
   inGerman: readonly [string, string],
 ): Finding {
   return {
@@ -39,6 +40,7 @@ function translated(
     state: severity === 'critical' ? 'broken' : 'attention',
     title: { en: title, de: inGerman[0] },
     meaning: { en: advice, de: inGerman[1] },
+    statements,
   };
 }
 
@@ -57,6 +59,7 @@ const germanTopics: Readonly<Record<string, string>> = {
   KeysDestroyed: 'Schlüssel wurden vernichtet',
   MoveStuck: 'Daten können nicht umziehen',
   NodeRestarting: 'Ein Knoten startet immer wieder neu',
+  OneLeaderWrites: 'Ein Leader begrenzt das Schreiben',
   PasswordsGuessed: 'Viele Anmeldungen sind gescheitert',
   PlacementUnmet: 'Eine Platzierungsregel ist nicht erfüllt',
   ServerErrors: 'Anfragen scheitern',

@@ -2,6 +2,7 @@ import { shownName, type CollectionBody } from '@themisdb/protocol';
 import type { ReactElement, ReactNode } from 'react';
 import { CollectionCount } from '../../components/collection-count.tsx';
 import { AqlText } from '../../components/aql-text.tsx';
+import { Copyable } from '../../components/copyable.tsx';
 import { Icon } from '../../theme/icon.tsx';
 import { errorDetail } from '../../i18n/errors.ts';
 import { Ring } from '../../components/ring/ring.tsx';
@@ -62,7 +63,7 @@ export function Attention({
           <p className="dim">{text.unknown}</p>
         ))}
       <ul className="need">
-        {findings.map(({ state, title, meaning }) => (
+        {findings.map(({ state, title, meaning, statements }) => (
           <li key={title.en}>
             <Icon
               name={state === 'broken' ? 'broken' : 'warning'}
@@ -71,6 +72,7 @@ export function Attention({
             <div className="grow">
               <div className="m">{title[language]}</div>
               <div className="cap wrapped">{meaning[language]}</div>
+              {statements && <Copyable text={statements.map((each) => `${each};`).join('\n')} />}
             </div>
           </li>
         ))}

@@ -34,7 +34,7 @@ export function CollectionView({
   const setTab = (next: typeof tab): void => go(pathTo(parts, { tab: next }), { replace: true });
   /** An unsaved validation rule inferred from the sampled fields. */
   const [proposal, setProposal] = useState<object>();
-  const { namespace, name, type, count, schema, shardKey, partitioning } = collection;
+  const { namespace, name, type, count, schema, shardKey, placement, partitioning } = collection;
   const { indexes } = useTableParts(namespace, [collection])(collection);
   // A view stores no rows of its own that could be validated or encrypted.
   const shownTabs = isWritable(collection) ? tabs : tabs.slice(0, 1);
@@ -50,6 +50,9 @@ export function CollectionView({
             <Icon name={collectionIcon(collection)} />
             {isWritable(collection) ? holds : collection.sql!.kind}
           </span>
+          {placement !== undefined && shardKey === undefined && (
+            <span className="tag">{text.placements[placement.type](placement.shard)}</span>
+          )}
           {shardKey !== undefined && (
             <span className="tag">
               {text.shardKey}: <bdi>{shardKey}</bdi>

@@ -116,6 +116,11 @@ export const words = {
     pointsWhy: 'Measurements with a time and tags, stored compressed.',
     retention: 'Retention in days (leave empty to keep forever)',
     shardKey: 'Shard key',
+    placements: {
+      whole: (shard?: string) => `Whole on ${shard}`,
+      divided: (): string => 'Divided among the shards',
+      moving: (): string => 'Moving between shards',
+    },
     privileges: 'Privileges',
     owner: 'Owner',
     grantee: 'Role',
@@ -250,6 +255,11 @@ export const words = {
     pointsWhy: 'Messwerte mit Zeit und Merkmalen, verdichtet gespeichert.',
     retention: 'Aufbewahrung in Tagen; leer für unbegrenzt',
     shardKey: 'Shard-Schlüssel',
+    placements: {
+      whole: (shard?: string) => `Ganz auf ${shard}`,
+      divided: () => 'Auf die Shards verteilt',
+      moving: () => 'Zieht zwischen Shards um',
+    },
     privileges: 'Privilegien',
     owner: 'Eigentümer',
     grantee: 'Rolle',

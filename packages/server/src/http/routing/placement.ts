@@ -1,6 +1,7 @@
 import { merge } from '@themisdb/base';
+import { findNamed, ringTokenOfWhole } from '@themisdb/catalog';
 import { resolveReference, type EntityReference } from '@themisdb/database';
-import { ringTokenOf, tokenOf, tokenOfShardKey } from '@themisdb/sharding';
+import { ringTokenOf, tokenOf, tokenOfShardKey, tokenText } from '@themisdb/sharding';
 import { looksLikeUrn } from '@themisdb/protocol';
 import type { RequestContext } from './request-context.ts';
 import { withHeaders, type HttpResponse } from '../transport/response.ts';
@@ -121,10 +122,14 @@ export function withPlacementRule(
 ): HttpResponse {
   if (reference === undefined || data.shardMap.shards.length === 1) return response;
   const name = looksLikeUrn(reference) ? reference.split(':')[4]! : reference.split(/[/:]/, 1)[0]!;
-  const collection = data.store.catalog().find(namespace, name);
+  // The name returns in a header, so it must be plain.
+  if (!/^[\w.-]+$/.test(name)) return response;
+  const collection = findNamed(name, (each) => data.store.catalog().find(namespace, each));
   if (collection === undefined || collection.colocatedIn !== undefined) return response;
-  const rule = `${namespace}/${name}=${collection.shardKey === undefined ? 'uuid' : 'shard-key'}`;
   const { shardKey } = collection;
+  const token = ringTokenOfWhole(collection);
+  const spread = shardKey === undefined ? 'uuid' : 'shard-key';
+  const rule = `${namespace}/${name}=${token === undefined ? spread : `whole@${tokenText(token)}`}`;
   const headers: Record<string, string> = { 'x-themis-placement': rule };
   if (shardKey !== undefined) headers['x-themis-shard-key'] = encodeURIComponent(shardKey);
   return withHeaders(response, headers);

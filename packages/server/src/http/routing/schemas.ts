@@ -281,6 +281,10 @@ export const collectionResponse: z.ZodObject = z
     indexes: z.array(indexResponse),
     count: z.number(),
     schemaVersion: z.int(),
+    placement: z
+      .object({ type: z.enum(['whole', 'divided', 'moving']), shard: z.string().optional() })
+      .optional()
+      .meta({ description: 'Where the rows lie. A whole table is on one `shard`.' }),
     sql: z
       .object({
         kind: z.string(),

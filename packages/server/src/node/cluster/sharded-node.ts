@@ -135,6 +135,11 @@ export class ShardedNode {
       p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
       repeated_scan_ms: data.coordinator.repeatedScanMs,
       shard_requests: shards.requests,
+      shard_commits: Object.fromEntries(
+        [...data.shards]
+          .filter(([, replica]) => replica.status().role === 'leader')
+          .map(([shard, { store }]) => [shard, store.stats().commits]),
+      ),
       ...this.#sizes.report(data.shards),
       shard_count: data.coordinator.shardCount,
     };

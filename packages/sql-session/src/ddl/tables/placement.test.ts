@@ -1,5 +1,9 @@
 import type { Coordinator } from '@themisdb/coordinator';
-import { withDatabase, type TestDatabase } from '@themisdb/database/testing';
+import {
+  type TestDatabase,
+  type TestDatabaseOptions,
+  withDatabase,
+} from '@themisdb/database/testing';
 import { systemNamespace } from '@themisdb/protocol';
 import {
   rangesOfHome,
@@ -32,10 +36,10 @@ const set = (table: string, placement: string): string =>
 
 function withTables(
   body: (fixture: Fixture) => Promise<void>,
-  wholeBytesMax = Infinity,
+  options: TestDatabaseOptions = {},
 ): () => Promise<void> {
   return () =>
-    withDatabase({ shards: 4, wholeBytesMax }, async (database) => {
+    withDatabase({ shards: 4, wholeBytesMax: Infinity, ...options }, async (database) => {
       const { open, stores } = database;
       const store = open.store as Coordinator;
       const [a, b] = [new TestConnection(open), new TestConnection(open)];
@@ -73,6 +77,34 @@ describe('a table', () => {
           "SELECT relname, reloptions FROM pg_class WHERE relname IN ('users', 'spread')",
         ),
       ).toBe('spread|{placement=divided}, users|');
+    }),
+  );
+
+  test(
+    'shows where it lies, in EXPLAIN and to psql',
+    withTables(async ({ a, database }) => {
+      await a.must('CREATE TABLE keyed (id int PRIMARY KEY) WITH (shard_key = id)');
+      await a.must(set('posts', 'divided'));
+      for (const explain of ['EXPLAIN', 'EXPLAIN ANALYZE']) {
+        const plan = await a.must(`${explain} SELECT * FROM users, posts, keyed`);
+        for (const place of [
+          'whole on shard-001 (users)',
+          'divided (posts)',
+          'divided by id (keyed)',
+        ])
+          expect(plan).toContain(`Placement: ${place}`);
+      }
+      expect(database.explain('FOR u IN users RETURN u').planText).toContain(
+        'placement: whole on shard-001 (users)',
+      );
+      await a.must('SET application_name = psql');
+      expect(
+        await a.must(
+          "SELECT relname, reloptions FROM pg_class WHERE relname IN ('users', 'posts', 'keyed')",
+        ),
+      ).toBe(
+        'keyed|{shard_key=id}, posts|{placement=divided}, users|{placement=whole,shard=shard-001}',
+      );
     }),
   );
 
@@ -169,19 +201,37 @@ describe('a table', () => {
 
   test(
     'is refused a placement that it cannot have',
-    withTables(async ({ a }) => {
-      await a.must(`CREATE TABLE keyed (id int PRIMARY KEY) WITH (shard_key = id)`);
-      await a.must(set('posts', 'divided'));
-      const refusals = {
-        [set('keyed', 'whole')]: '22023',
-        [set('users', 'here')]: '22023',
-        [set('posts', 'whole')]: '55000',
-        ['ALTER TABLE users SET (placement = divided), ADD m int']: '0A000',
-        [`BEGIN; ${set('users', 'divided')}`]: '25001',
-      };
-      for (const [text, sqlstate] of Object.entries(refusals))
-        expect([text, await a.query(text)]).toEqual([text, `ERROR ${sqlstate}`]);
-    }, 1),
+    withTables(
+      async ({ a }) => {
+        await a.must(`CREATE TABLE keyed (id int PRIMARY KEY) WITH (shard_key = id)`);
+        await a.must(set('posts', 'divided'));
+        const refusals = {
+          [set('keyed', 'whole')]: '22023',
+          [set('users', 'here')]: '22023',
+          ['ALTER TABLE users SET (toast.placement = divided)']: '22023',
+          ['ALTER TABLE users SET (placement = whole, toast.placement = divided)']: '0A000',
+          [set('posts', 'whole')]: '55000',
+          ['ALTER TABLE users SET (placement = divided), ADD m int']: '0A000',
+          [`BEGIN; ${set('users', 'divided')}`]: '25001',
+        };
+        for (const [text, sqlstate] of Object.entries(refusals))
+          expect([text, await a.query(text)]).toEqual([text, `ERROR ${sqlstate}`]);
+      },
+      { wholeBytesMax: 1 },
+    ),
+  );
+
+  test(
+    'is not told the size of the others when it does not fit',
+    withTables(
+      async ({ a, store }) => {
+        await a.must(set('posts', 'divided'));
+        await expect(
+          store.setWhole(store.catalog().find('default', 'posts')!, true),
+        ).rejects.toThrow(/^\D*wholeBytesMax\D*$/);
+      },
+      { wholeBytesMax: 1 },
+    ),
   );
 });
 

@@ -28,7 +28,10 @@ export function changesPlacement({ cmds }: pg.AlterTableStmt): boolean {
     .nodesAs(cmds, 'AlterTableCmd')
     .some(
       ({ subtype, def }) =>
-        subtype!.endsWith('etRelOptions') && optionsOf(sqlTree.itemsOf(def)).has(name),
+        subtype!.endsWith('etRelOptions') &&
+        sqlTree
+          .nodesAs(sqlTree.itemsOf(def), 'DefElem')
+          .some(({ defname, defnamespace }) => defname === name && defnamespace === undefined),
     );
 }
 
@@ -42,7 +45,7 @@ export async function alterPlacement(
     unknown,
   ];
   const options = optionsOf(sqlTree.itemsOf(def));
-  if (second !== undefined || options.size > 1)
+  if (second !== undefined || sqlTree.itemsOf(def).length > 1)
     throw sqlError('0A000', `the parameter "${name}" must be changed in a statement of its own`);
   const table = ddl.target(relation!, ['table', 'materialized view'], missing_ok);
   if (table === undefined) return;

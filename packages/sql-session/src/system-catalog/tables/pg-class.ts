@@ -1,5 +1,11 @@
 import { domainOf } from '@themisdb/models';
-import { isTemporary, oidOffsets, storesRows, type ReferentialAction } from '@themisdb/catalog';
+import {
+  isTemporary,
+  oidOffsets,
+  storesRows,
+  type CollectionInfo,
+  type ReferentialAction,
+} from '@themisdb/catalog';
 import { typeByName, types, resolveOperator, type SqlType } from '@themisdb/sql';
 import { fromInteger } from '@themisdb/base';
 import { aclOf, ownerNameOf, ownerOidOf, columnAclOf } from './access-rows.ts';
@@ -220,7 +226,7 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       relispopulated: view?.isUnpopulated !== true,
       relchecks: constraints.filter((each) => each.kind === 'c').length,
       relhastriggers: hasTriggers(table, catalog),
-      reloptions: tableOptions(collection, catalog.session.catalog),
+      reloptions: shownOptions(collection, catalog),
       ...(storesRows(collection) && {
         relam: partitioning ? 0 : methodOids[tableMethodOf(collection)],
         relreplident: tuning?.replicaIdentity ?? 'd',
@@ -504,3 +510,17 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
     })),
   ),
 };
+
+/**
+ * In a cluster, psql also learns where each table lies, because its `\d+` has no other place for that. Other programs would
+ * take this for a declared parameter, and copy it into their dumps and migrations.
+ */
+function shownOptions(collection: CollectionInfo, catalog: SessionCatalog): string[] | undefined {
+  const options = tableOptions(collection, catalog.session.catalog);
+  const { store } = catalog.session.database;
+  const isShown = store.fragments.shards > 1 && catalog.applicationName === 'psql';
+  if (!isShown || !storesRows(collection) || collection.shardKey !== undefined) return options;
+  const { type, shard } = store.placementOf(collection);
+  const others = (options ?? []).filter((each) => !each.startsWith('placement='));
+  return [...others, `placement=${type}`, ...(shard === undefined ? [] : [`shard=${shard}`])];
+}

@@ -129,6 +129,10 @@ const balance = z
     suggestions: z
       .array(suggestion)
       .meta({ description: 'Suggested changes, based on the load of the shards.' }),
+    busy_leader: z
+      .object({ shard_id: shardId, writes_per_second: z.int() })
+      .optional()
+      .meta({ description: 'The shard whose leader takes most of the writes, if they are many.' }),
     metadata: z.object({ store: z.string(), is_usable: z.boolean() }).optional(),
   })
   .meta({ id: 'Balance' });
@@ -171,7 +175,7 @@ export async function balanceOf(request: ClientRequest, hasUsedMetadata = false)
     manager.placer.status(),
     hasUsedMetadata ? undefined : manager.checkMetadata(),
   ]);
-  const { state, jobs, metadata, suggestions } = manager;
+  const { state, jobs, metadata, suggestions, busyLeader } = manager;
   const running = state && runningJob(state);
   const last = state?.jobs.at(-1);
   const problem = noMetadata ?? (running && jobs.task.problem) ?? placing.problem;
@@ -197,6 +201,10 @@ export async function balanceOf(request: ClientRequest, hasUsedMetadata = false)
     problem: problem && problemFor(request, problem),
     warning: placing.warning && problemFor(request, placing.warning),
     suggestions: (running ? [] : suggestions).map((each) => suggestionBody(request, each)),
+    busy_leader: busyLeader && {
+      shard_id: shardName(busyLeader.shard),
+      writes_per_second: busyLeader.writesPerSecond,
+    },
     metadata: { store: metadata.store.description, is_usable: noMetadata === undefined },
   } satisfies Balance;
 }

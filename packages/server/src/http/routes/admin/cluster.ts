@@ -112,6 +112,9 @@ const status = {
   shard_requests: z
     .array(z.int())
     .meta({ description: 'Requests that the node has served as leader since startup, per shard.' }),
+  shard_commits: z.record(z.string(), z.int()).optional().meta({
+    description: 'Commits since startup on each shard that the node leads, by shard number.',
+  }),
   shard_bytes: z.record(z.string(), z.number()).meta({
     description: 'The approximate size of each large shard that the node leads, by shard number.',
   }),

@@ -1,6 +1,7 @@
 import { allNamespaces, mustBeAllowed, systemNamespace } from '@themisdb/database';
-import type { SlowQueriesBody, StatementsBody } from '@themisdb/protocol';
+import type { ShardKeysBody, SlowQueriesBody, StatementsBody } from '@themisdb/protocol';
 import { z } from 'zod';
+import { proposeShardKeys } from '../../../telemetry/shard-key-proposals.ts';
 import { slowQuerySchema } from '../../../telemetry/statement-statistics.ts';
 import {
   adviceSchema,
@@ -58,6 +59,24 @@ const unusedIndex = z
     fields: z.array(z.string()),
   })
   .meta({ id: 'UnusedIndex' });
+
+const proposal = z
+  .object({
+    namespace: z.string(),
+    shard_id: z.string(),
+    tables: z.array(z.string()),
+    shard_key: z.string().optional().meta({
+      description: 'That of the first table. Without one, the proposal is to divide the table.',
+    }),
+    writes: z.int().meta({ description: 'Calls of the statements that write the tables.' }),
+    searches: z.int(),
+    searches_by_key: z.int(),
+    statements: z.array(z.string()),
+  })
+  .meta({ id: 'ShardKeyProposal' });
+
+/** The statistics have no time line, so a statement counts with all its calls if it has run so recently. */
+const recentMs = 3_600_000;
 
 const sort = z.enum(['total', 'mean', 'max', 'calls', 'errors', 'rows']);
 const sortKeys: Readonly<Record<z.output<typeof sort>, (totals: StatementTotals) => number>> = {
@@ -169,6 +188,34 @@ export const statementRoutes: readonly Route[] = [
         .slice(-query.limit)
         .reverse();
       return json(200, { queries, unreachable } satisfies SlowQueriesBody);
+    },
+  }),
+  defineRoute({
+    ...place,
+    permission: 'server:observe',
+    method: 'GET',
+    path: '/api/admin/shard-keys',
+    summary:
+      'Propose shard keys for the whole tables that statements have written in the last hour.',
+    description: 'Covers the namespaces in which the caller has the permission `query:manage`.',
+    responses: {
+      200: {
+        description: 'The tables with the most writes come first.',
+        schema: z.object({ proposals: z.array(proposal), unreachable: unreachableSchema }),
+      },
+    },
+    async handle({ services, principal }) {
+      const { found, unreachable } = await fromAllNodes(services, 'statements', () => ({
+        namespace: allNamespaces,
+      }));
+      const sinceMs = services.env.clock.nowMs() - recentMs;
+      const recent = mergeTotals(found.flat()).filter(
+        ({ namespace, lastMs }) =>
+          lastMs >= sinceMs &&
+          services.isAllowed(principal, { permission: 'query:manage', namespace }),
+      );
+      const proposals = proposeShardKeys(services.database.store, recent);
+      return json(200, { proposals, unreachable } satisfies ShardKeysBody);
     },
   }),
 ];

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -40,16 +40,26 @@ async function outputOfPage(name: string): Promise<string> {
   return output;
 }
 
-test('one node becomes ten and then six, and no read or write fails', async () => {
-  const output = await outputOfPage('one-to-ten-nodes');
-  const [, writes, failures] = /^ *(\d+) writes, +(\d+) failures$/m.exec(output)!;
-  expect(failures, output).toBe('0');
-  expect(output).toContain(`"results":[${30_000 + Number(writes)}]`);
-  const [grown, shrunk] = output.split(/^ +shard +tokens.*$/m).slice(1);
-  expect(grown).toMatch(/shard-001 .* 1, 2, 3, 4, 5, 6, 7, 8, 9, 10$/m);
-  expect(grown).toContain('shard-003');
-  expect(shrunk).toMatch(/shard-001 .* 1, 2, 3, 4, 5, 6$/m);
-}, 900_000);
+test(
+  'one node becomes ten and then six, and no read or write fails',
+  { ...needs('psql', spawnSync('psql', ['--version']).status === 0), timeout: 900_000 },
+  async () => {
+    const output = await outputOfPage('one-to-ten-nodes');
+    const [, writes, pages, failures] = /^ *(\d+) writes, +(\d+) pages, +(\d+) failures$/m.exec(
+      output,
+    )!;
+    expect([pages, failures], output).toEqual([writes, '0']);
+    expect(output).toContain(`\n${30_000 + Number(writes)} orders\n`);
+    expect(output).toContain(`"statements":["ALTER TABLE orders SET (shard_key = 'tenant')"]`);
+    expect(output).toContain('Placement: divided by tenant (orders)');
+    expect(output).toContain('Placement: whole on shard-001 (products)');
+    const [readers, keyed, shrunk] = output.split(/^ +shard +tokens.*$/m).slice(1);
+    expect(readers).toMatch(/shard-001 .* 1, 2, 3, 4, 5, 6, 7, 8, 9, 10$/m);
+    expect(readers).not.toContain('shard-002');
+    expect(keyed).toContain('shard-003');
+    expect(shrunk).toMatch(/shard-001 .* 1, 2, 3, 4, 5, 6$/m);
+  },
+);
 
 test(
   'tenants move to their regions, and a confined one leaves no copy elsewhere',

@@ -1,7 +1,7 @@
 # The image of ThemisDB. See docs/how-to/deploy.md.
 #
 #   docker build --tag themisdb .
-ARG BASE=node:24-slim
+ARG BASE=node:26-slim
 
 # The package is the same for all architectures.
 FROM --platform=$BUILDPLATFORM $BASE AS build
@@ -10,9 +10,6 @@ COPY . .
 RUN npm run pack -- --out /package
 
 FROM $BASE
-RUN apt-get update \
- && apt-get install --yes --no-install-recommends libatomic1 \
- && rm -rf /var/lib/apt/lists/*
 WORKDIR /themisdb
 RUN --mount=type=bind,from=build,source=/package,target=/package \
     npm install --no-audit --no-fund --ignore-scripts /package/themisdb-[0-9]*.tgz \

@@ -93,7 +93,7 @@ test('docker build makes the image from the sources', async () => {
   await run('cp', '--archive', `${await setting('cache')}/_cacache`, pathInLab('offline/.npm'));
   const version = await sh(`
     printf 'offline=true\\nregistry=${await setting('registry')}\\n' >offline/.npmrc
-    printf 'FROM node:24-slim\\nCOPY . /root\\n' | docker build --tag offline --file - offline
+    printf 'FROM node:26-slim\\nCOPY . /root\\n' | docker build --tag offline --file - offline
     docker build --build-arg BASE=offline --tag from-sources sources
     docker run --rm from-sources --version`);
   expect(version).toMatch(/\d+\.\d+\.\d+/);

@@ -2,7 +2,7 @@
 # Starts Docker on the lab's machine, and creates stand-ins for the images that a registry would provide.
 set -euo pipefail
 
-# The machine has no network, so the Dockerfile's apt-get must find everything installed.
+# The machine has no network.
 rm -f /etc/apt/sources.list /etc/apt/sources.list.d/* /etc/resolv.conf /etc/hosts /etc/containerd/config.toml
 echo 'nameserver 10.77.0.1' >/etc/resolv.conf
 printf '127.0.0.1 localhost\n10.77.0.1 lab\n' >/etc/hosts
@@ -32,4 +32,4 @@ import_program "$(grep -o 'prom/prometheus:.*' deploy/compose/monitoring.yaml)" 
 tar --create --directory / --one-file-system \
   --exclude=./{opt,root/*,var/lib/docker,var/lib/containerd,usr/libexec/docker,usr/lib/cni} \
   --exclude='./usr/*bin/'{docker,containerd,ctr,prom}'*' . |
-  docker import --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' - node:24-slim
+  docker import --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' - node:26-slim

@@ -21,12 +21,19 @@ import { loginTimeoutMs } from '../postgres/startup.ts';
 export interface Backend {
   operations(namespace: string): Operations;
   transaction(namespace: string, work: Work, options: TransactOptions): Promise<unknown>;
-  live(namespace: string, ...args: Required<Parameters<Database['live']>>): AsyncIterable<unknown>;
+  live(
+    namespace: string,
+    query: LiveArguments[0],
+    params: NonNullable<LiveArguments[1]>,
+    options: NonNullable<LiveArguments[2]>,
+  ): AsyncIterable<unknown>;
   changes(namespace: string, options: ChangesOptions): AsyncIterable<Change>;
   changesEnd(): Promise<ResumeToken>;
   /** Serves a connection until it ends. */
   accept(stream: Duplex, client: LocalClient): void;
 }
+
+type LiveArguments = Parameters<Database['live']>;
 
 /** The operations on a namespace, within a transaction or outside of one. */
 export interface Operations {

@@ -28,7 +28,7 @@ jobs:
         # The history shows what has changed.
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v5
-        with: { node-version: 24, cache: npm }
+        with: { node-version: 26, cache: npm }
       - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: 17, cache: maven }
       - uses: actions/setup-python@v6
@@ -45,8 +45,8 @@ jobs:
       matrix:
         include:
           - { os: ubuntu-latest, node: '20.19' }
-          - { os: macos-latest, node: '24' }
-          - { os: windows-latest, node: '24' }
+          - { os: macos-latest, node: '26' }
+          - { os: windows-latest, node: '26' }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:

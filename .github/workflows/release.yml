@@ -20,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: 17 }
       - uses: docker/setup-qemu-action@v3
@@ -41,7 +41,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: npm ci
       - if: matrix.target == 'npm'
         env:
@@ -103,7 +103,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - env:
           GH_TOKEN: ${{ github.token }}
         run: npm run release -- --publish docs

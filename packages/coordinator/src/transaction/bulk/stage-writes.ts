@@ -2,14 +2,16 @@ import { isThemisError, thresholds } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { catalogShardId } from '@themisdb/sharding';
 import { referencesTo, keyBytes } from '@themisdb/storage';
+import { ringTokenOfKey } from '@themisdb/storage/catalog';
 import {
   type ChangeRecord,
-  ownerOf,
-  space,
-  textRangeOf,
+  hasToken,
   type KeySpace,
-  type TextRange,
+  ownerOf,
   sentFileBytes,
+  space,
+  type TextRange,
+  textRangeOf,
 } from '@themisdb/storage/format';
 import { type PendingEntry, type PendingRecord, bufferedEvents } from '@themisdb/storage/commit';
 import { countEntities } from '../../read/scans.ts';
@@ -246,7 +248,10 @@ async function stageEvents(state: TransactionState): Promise<void> {
     layer.areas.map((area) => [area, { records: [] as ChangeRecord[], bytes: 0 }]),
   );
   for (const { record, key } of events) {
-    const area = key === undefined ? first : layer.areaOf(key);
+    // An event quotes its row, so it must lie where that row may.
+    const token = key && ringTokenOfKey(state.catalog, key);
+    const area =
+      token === undefined ? first : layer.areas.find(({ owned }) => hasToken(owned, token))!;
     const page = pages.get(area)!;
     page.records.push(record);
     page.bytes += record.detail!.length;

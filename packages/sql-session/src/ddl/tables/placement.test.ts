@@ -13,6 +13,7 @@ import {
   wholeHome,
 } from '@themisdb/sharding';
 import { verify } from '@themisdb/storage';
+import { rangeOf, space } from '@themisdb/storage/format';
 import { describe, expect, test } from 'vitest';
 import { sendRequest } from '../../testing/entry-points.ts';
 import { TestConnection } from '../../testing/sql-connection.ts';
@@ -392,3 +393,19 @@ describe('a namespace that is co-located with its data', () => {
     }),
   );
 });
+
+test(
+  'the staged events of a published whole table stay on its shard',
+  withTables(
+    async ({ a, stores }) => {
+      await a.must('CREATE PUBLICATION p FOR TABLE posts');
+      await a.must("UPDATE posts SET title = 'marker'");
+      const quoting: number[] = [];
+      for (const [shard, { context }] of stores)
+        for await (const batch of context.engine.scan(rangeOf(context.keys.whole(space.loaded))))
+          if (batch.some(({ value }) => Buffer.from(value).includes('marker'))) quoting.push(shard);
+      expect(new Set(quoting)).toEqual(new Set([1]));
+    },
+    { thresholds: { stagedRowsMin: 1, stagedShare: 1e-6 } },
+  ),
+);

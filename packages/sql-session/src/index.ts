@@ -42,3 +42,4 @@ export type { ShippedResult, ShippedStatement } from './statement/shipping.ts';
 export type { DatabaseCounters } from './system-catalog/database-counters.ts';
 export { parseRequest } from './session/json-script.ts';
 export { chargeParameters } from './statement/parameter-memory.ts';
+export { hasTypeOfShardKey, statementForShardKey } from './ddl/tables/shard-keys.ts';

@@ -14,7 +14,7 @@ import {
 } from '@themisdb/catalog';
 import { tableText } from '@themisdb/planner';
 import { columnOfAttribute, type ShardKeyProposal } from '@themisdb/protocol';
-import { quoteIdentifier, quoteLiteral } from '@themisdb/sql';
+import { hasTypeOfShardKey, statementForShardKey } from '@themisdb/sql-session';
 import { columnPairsOf, type Store } from '@themisdb/storage';
 import type { StatementTotals } from './statement-totals.ts';
 import { usageOfTables, type TableUsage } from './table-usage.ts';
@@ -114,27 +114,15 @@ function isUseful(keys: readonly Key[]): boolean {
   });
 }
 
-/** A shard key must be part of the primary key, whose former columns then need a constraint to stay unique. */
-function statementFor({ table, column }: Key): string {
-  const parameter = `SET (shard_key = ${quoteLiteral(columnOfAttribute(column))})`;
-  const primary = table.info.sql?.primaryKey;
-  if (primary === undefined || primary.columns.includes(column)) return alter(table, parameter);
-  const list = (names: readonly string[]): string =>
-    names.map((name) => quoteIdentifier(columnOfAttribute(name))).join(', ');
-  return alter(
-    table,
-    `DROP CONSTRAINT ${quoteIdentifier(primary.name)}`,
-    `ADD PRIMARY KEY (${list([column, ...primary.columns])})`,
-    `ADD UNIQUE (${list(primary.columns)})`,
-    parameter,
-  );
+function statementFor({ table: { info }, column }: Key): string {
+  return statementForShardKey(tableText(info), info.sql?.primaryKey, column);
 }
 
 function division(table: Table): Proposal {
   return {
     ...describe([table]),
     searches_by_key: 0,
-    statements: [alter(table, 'SET (placement = divided)')],
+    statements: [`ALTER TABLE ${tableText(table.info)} SET (placement = divided)`],
   };
 }
 
@@ -204,10 +192,11 @@ function primaryKeyOf({ info }: Table): readonly string[] {
 }
 
 /** Whether ALTER TABLE accepts the column as a shard key, and no row lacks it. */
-function isAllowed(info: CollectionInfo, { name, notNull, sql }: ColumnSpec): boolean {
+function isAllowed(info: CollectionInfo, key: ColumnSpec): boolean {
+  const { name, notNull } = key;
   return (
     notNull === true &&
-    /^(text|varchar|int[248]|uuid)$/.test(sql?.type ?? '') &&
+    hasTypeOfShardKey(key) &&
     (/^[^_.[\]][^.[\]]*$/.test(name) || columnOfAttribute(name) !== name) &&
     encryptionOf(info, name) === undefined &&
     !info.foreignKeys?.some(({ column, onDelete }) => column === name && onDelete === 'set null')
@@ -216,10 +205,6 @@ function isAllowed(info: CollectionInfo, { name, notNull, sql }: ColumnSpec): bo
 
 function searchesBy({ table, column }: Key): number {
   return table.usage.searchesBy.get(columnOfAttribute(column).toLowerCase()) ?? 0;
-}
-
-function alter({ info }: Table, ...commands: string[]): string {
-  return `ALTER TABLE ${tableText(info)} ${commands.join(', ')}`;
 }
 
 function sum<Item>(items: readonly Item[], count: (item: Item) => number): number {

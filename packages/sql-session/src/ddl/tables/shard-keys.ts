@@ -1,24 +1,36 @@
 // The table parameter `shard_key`. An existing table gets one by a rewrite, after which its rows have other keys.
 import {
+  type CollectionInfo,
   collectionNameOf,
+  type ColumnSpec,
+  type IndexSpec,
   parentOf,
   partitionTree,
-  type CollectionInfo,
-  type IndexSpec,
   type SqlDefinition,
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { sqlTree } from '@themisdb/planner';
 import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
-import { qualifiedName, quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
+import {
+  type pg,
+  qualifiedName,
+  quoteIdentifier,
+  quoteLiteral,
+  sqlError,
+  unsupported,
+} from '@themisdb/sql';
 import { belongsToCollection, formerUrnIndex, type Transaction } from '@themisdb/storage';
 import type { Ddl } from '../ddl-context.ts';
 import { checkedOptions, withoutOption } from './options.ts';
 import type { TableDraft } from './table-draft.ts';
 
+export function hasTypeOfShardKey(column: ColumnSpec): boolean {
+  return /^(text|varchar|int[248]|uuid)$/.test(sqlColumnType(column).type.name);
+}
+
 export function declareShardKey(draft: TableDraft, shardKey: string): void {
   draft.change(shardKey, { notNull: true });
-  if (!/^(text|varchar|int[248]|uuid)$/.test(sqlColumnType(draft.column(shardKey)).type.name))
+  if (!hasTypeOfShardKey(draft.column(shardKey)))
     throw unsupported(
       `the type of the shard key "${shardKey}"`,
       'Choose a column of type text, varchar, uuid or an integer type.',
@@ -47,13 +59,24 @@ export function addShardKey(draft: TableDraft, shardKey: string): void {
   declareShardKey(draft, shardKey);
 }
 
-/** Returns the statement that extends a primary key by the shard key, and keeps its old columns unique. */
+/** Returns the statement that gives a table a shard key. A primary key that lacks it is extended, and its old columns stay unique. */
+export function statementForShardKey(
+  table: string,
+  primaryKey: SqlDefinition['primaryKey'],
+  shardKey: string,
+): string {
+  const parameter = `SET (shard_key = ${quoteLiteral(columnOfAttribute(shardKey))})`;
+  if (primaryKey === undefined || primaryKey.columns.includes(shardKey))
+    return `ALTER TABLE ${table} ${parameter}`;
+  const { name, columns } = primaryKey;
+  const list = (names: readonly string[]): string =>
+    names.map((each) => quoteIdentifier(columnOfAttribute(each))).join(', ');
+  return `ALTER TABLE ${table} DROP CONSTRAINT ${quoteIdentifier(name)}, ADD PRIMARY KEY (${list([shardKey, ...columns])}), ADD UNIQUE (${list(columns)}), ${parameter}`;
+}
+
 export function hintForShardKey(draft: TableDraft, shardKey: string): string | undefined {
-  const { name, columns } = draft.primaryKey!;
   if (draft.old!.shardKey !== undefined) return undefined;
-  const [own, ...others] = [shardKey, ...columns].map(columnOfAttribute).map(quoteIdentifier);
-  const list = others.join(', ');
-  return `ALTER TABLE ${qualifiedName(draft.name, draft.schema)} DROP CONSTRAINT ${quoteIdentifier(name)}, ADD PRIMARY KEY (${own}, ${list}), ADD UNIQUE (${list}), SET (shard_key = ${own});`;
+  return `${statementForShardKey(qualifiedName(draft.name, draft.schema), draft.primaryKey, shardKey)};`;
 }
 
 /**

@@ -25,9 +25,12 @@ export function familyCpuSeconds(pid: number): number {
 
 /** The CPU time of all threads of a process, at the scheduler's resolution. */
 export function cpuMs(pid: number): number {
-  const nanos = (task: string): number =>
-    Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'));
-  return sum(readdirSync(`/proc/${pid}/task`).map(nanos)) / 1e6;
+  return sum(readdirSync(`/proc/${pid}/task`).map((task) => threadCpuMs(pid, Number(task))));
+}
+
+/** The main thread has the id of its process. */
+export function threadCpuMs(pid: number, thread: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8')) / 1e6;
 }
 
 /** Waits for the work that a statement has left to the background, such as merges. */

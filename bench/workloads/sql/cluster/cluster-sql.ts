@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
-import { familyCpuSeconds } from '../../../harness/cpu-time.ts';
+import { familyCpuSeconds, threadCpuMs } from '../../../harness/cpu-time.ts';
 import { median, sum } from '../../../harness/percentiles.ts';
 import { psql, sqlUrlOf } from '../../../harness/programs.ts';
 import { startThemisCluster, type ThemisCluster } from '../../../harness/themis-cluster.ts';
@@ -53,8 +53,10 @@ interface Server {
   readonly pid: number;
 }
 
-/** The CPU time of each server for one request, in µs, by the name of the request. */
-type Costs = ReadonlyMap<string, readonly number[]>;
+/** The CPU time of each server for one request, in µs: that of all its threads, and that of its event loop. */
+type Cost = Readonly<Record<'all' | 'loop', readonly number[]>>;
+/** By the name of the request. */
+type Costs = ReadonlyMap<string, Cost>;
 
 export const clusterSql: Workload = {
   name: 'cluster-sql',
@@ -169,24 +171,27 @@ function* resultsOf(
   peer: Costs | undefined,
 ): Generator<Result> {
   const on = `on ${nameOf(layout)}`;
-  for (const [name, micros] of measured) {
+  for (const [name, { all }] of measured) {
     const what = `${name} ${on}: CPU time of all nodes`;
-    yield ours(what, sum(micros), 'µs');
-    if (peer) yield { system: 'PostgreSQL', what, value: sum(peer.get(name)!), unit: 'µs' };
+    yield ours(what, sum(all), 'µs');
+    if (peer) yield { system: 'PostgreSQL', what, value: sum(peer.get(name)!.all), unit: 'µs' };
   }
   if (lone === undefined || layout.nodes === 1) return;
   // The busiest node limits a cluster in which each node has a machine of its own.
-  const capacityOf = (name: string): number =>
-    lone.get(name)![0]! / Math.max(...measured.get(name)!);
+  const capacityOf = (name: string, threads: keyof Cost): number =>
+    lone.get(name)![threads][0]! / Math.max(...measured.get(name)![threads]);
   const written = transactions.filter(({ name }) => measured.has(name));
-  const capacities = [
-    ...Array.from(measured.keys(), (name) => [name, capacityOf(name)] as const),
-    ['transactions', geometricMean(written.map(({ name }) => capacityOf(name)))] as const,
-  ];
-  for (const [name, capacity] of capacities)
-    yield ours(`${name} ${on}: computed capacity over one node`, capacity, 'score');
+  for (const [threads, what] of [
+    ['all', 'computed capacity'],
+    ['loop', 'capacity of the event loops'],
+  ] as const) {
+    for (const name of measured.keys())
+      yield ours(`${name} ${on}: ${what} over one node`, capacityOf(name, threads), 'score');
+    const mean = geometricMean(written.map(({ name }) => capacityOf(name, threads)));
+    yield ours(`transactions ${on}: ${what} over one node`, mean, 'score');
+  }
   if (!measured.has(lookup.name)) return;
-  const lookupRatio = sum(measured.get(lookup.name)!) / lone.get(lookup.name)![0]!;
+  const lookupRatio = sum(measured.get(lookup.name)!.all) / lone.get(lookup.name)!.all[0]!;
   yield ours(`lookup ${on}: CPU time of all nodes over one node`, lookupRatio, '×');
 }
 
@@ -228,24 +233,30 @@ async function measure(
   servers: readonly Server[],
   targetsOf: (request: Request) => readonly Server[],
 ): Promise<Costs> {
-  const measured = new Map<string, number[]>();
-  const cpuSeconds = (): number[] => servers.map(({ pid }) => familyCpuSeconds(pid));
+  const measured = new Map<string, Cost>();
+  const cpuSeconds = (): Cost => ({
+    all: servers.map(({ pid }) => familyCpuSeconds(pid)),
+    loop: servers.map(({ pid }) => threadCpuMs(pid, pid) / 1000),
+  });
   const sent = new Map<Request, number>();
-  /** Returns the CPU time of each server for one request. */
-  const run = async (request: Request, duration: number): Promise<number[]> => {
+  const run = async (request: Request, duration: number): Promise<Cost> => {
     const urls = targetsOf(request).map(({ url }) => url);
     const connections = await connectTo(urls, request === lookup ? lookupClients : clients);
     try {
       const earlier = sent.get(request) ?? 0;
-      // The first requests of a connection prepare its statements.
-      const first = earlier + (await sendEvenly(request, connections, earlier, 0));
+      // The first request of a connection prepares its statements.
+      await Promise.all(connections.map((each, client) => request.send(each, client, earlier)));
+      const first = earlier + 1;
       const before = cpuSeconds();
       const count = await sendEvenly(request, connections, first, duration);
       sent.set(request, first + count);
       await sleep(300);
-      return cpuSeconds().map(
-        (after, i) => (1e6 * (after - before[i]!)) / (count * connections.length),
-      );
+      const after = cpuSeconds();
+      const micros = (threads: keyof Cost): number[] =>
+        after[threads].map(
+          (each, i) => (1e6 * (each - before[threads][i]!)) / (count * connections.length),
+        );
+      return { all: micros('all'), loop: micros('loop') };
     } finally {
       await Promise.all(connections.map((each) => each.end()));
     }
@@ -268,7 +279,7 @@ async function sendEvenly(
   let count = 0;
   for (
     const endMs = performance.now() + 1000 * seconds;
-    count === 0 || performance.now() < endMs;
+    performance.now() < endMs;
     count += perRound
   ) {
     const from = first + count;

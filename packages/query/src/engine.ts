@@ -215,10 +215,11 @@ class Engine implements QueryEngine {
         other.catch(() => undefined),
         request.signal,
       );
-      const turn = this.#scheduler.admit(request.holder);
-      if (turn !== undefined) await turn;
+      // All waiters get here at once, and would be admitted before any of them has taken time.
+      await this.#scheduler.next(request.holder);
       const cached = this.#plans.findCached(request);
-      if (cached !== undefined) return await this.#launch(cached, launch);
+      if (cached !== undefined && this.#plans.isCurrent(cached, request))
+        return await this.#launch(cached, launch);
     }
     for (let attempt = 0; ; attempt++) {
       const prepared =

@@ -61,6 +61,8 @@ export class ClientFrames {
    */
   attach(server: Server, principalOf: (socket: Socket) => Principal | undefined): void {
     const event = 'setSecureContext' in server ? 'secureConnection' : 'connection';
+    // Node.js 26 would consume the body of an upgrade request, which could then not be parsed again. Node.js 20 lacks this callback.
+    Object.assign(server, { shouldUpgradeCallback: hasNoBody });
     server.on('upgrade', (request: IncomingMessage, socket: Socket, rest: Buffer) => {
       const address = this.#options.addressOf(socket.remoteAddress, request.headers);
       const sender = { principal: principalOf(socket), address };
@@ -173,6 +175,10 @@ const handshakeContext: CallContext = {
 };
 
 const switching = `HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${framesProtocol}\r\n\r\n`;
+
+function hasNoBody({ headers }: IncomingMessage): boolean {
+  return Number(headers['content-length'] ?? 0) === 0 && headers['transfer-encoding'] === undefined;
+}
 
 /**
  * Re-serializes a request without its upgrade headers, which a server may ignore (RFC 9110, section

@@ -66,7 +66,7 @@ test('no attribute name is special', () => {
   const object = makeObject();
   expect(object['constructor']).toBeUndefined();
   object['__proto__'] = 1;
-  object['toString'] = 2;
+  object['toString' as string] = 2;
   expect(Object.keys(object)).toEqual(['__proto__', 'toString']);
   expect(JSON.stringify(object)).toBe('{"__proto__":1,"toString":2}');
   expect(attribute(object, '__proto__')).toBe(1);

@@ -3,8 +3,6 @@
 They connect to THEMIS_URL (default http://127.0.0.1:8080), and each uses its own namespace.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from uuid import uuid4

@@ -1,7 +1,5 @@
 """Transactions and the change feed."""
 
-from __future__ import annotations
-
 from itertools import islice
 
 from themisdb import ThemisClient, Transaction

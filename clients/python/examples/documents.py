@@ -1,7 +1,5 @@
 """Documents: single and batch operations, and concurrent updates."""
 
-from __future__ import annotations
-
 from themisdb import ThemisClient
 from themisdb.errors import PreconditionFailed
 

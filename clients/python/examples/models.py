@@ -1,8 +1,6 @@
 """Graphs, vector search, full-text search, time series and geospatial queries."""
 
-from __future__ import annotations
-
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from themisdb import ThemisClient
 
@@ -45,7 +43,7 @@ def words_and_vectors(client: ThemisClient) -> None:
 
 def time_series(client: ThemisClient) -> None:
     client.create_collection("weather", model="timeseries")
-    times = [datetime(2026, 12, 1, hour, tzinfo=timezone.utc) for hour in (0, 1, 2)]
+    times = [datetime(2026, 12, 1, hour, tzinfo=UTC) for hour in (0, 1, 2)]
     client.ts_put("weather", times, [1.5, 3.5, 8.5], tags={"city": "Berlin"})
     (berlin,) = client.ts_aggregate("weather", ["avg"], {"city": "Berlin"}, every="PT2H")
     print(berlin["columns"]["avg"][0])

@@ -1,7 +1,5 @@
 """AQL: bind parameters, paging, grouping, modifications and time travel."""
 
-from __future__ import annotations
-
 from themisdb import QueryOptions, ThemisClient
 
 PEOPLE = [

@@ -1,7 +1,5 @@
 """Constraints and error handling."""
 
-from __future__ import annotations
-
 from themisdb import ThemisClient, ThemisError
 from themisdb.errors import SchemaViolation, UniqueViolation
 

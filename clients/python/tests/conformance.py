@@ -3,13 +3,11 @@
 Runs the cases in the given file, and prints one line of JSON for each.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time
 from collections.abc import Iterable
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from itertools import islice
 from typing import Any, cast
 
@@ -35,8 +33,8 @@ INEXPRESSIBLE: dict[str, object] = {
     "infinity": float("inf"),
     "bytes": bytes([1, 2, 3]),
     "half a surrogate pair": "a\ud800",
-    "whole second": datetime(2026, 1, 2, 3, 4, 5, tzinfo=timezone.utc),
-    "time": datetime(2026, 1, 2, 3, 4, 5, 678_000, tzinfo=timezone.utc),
+    "whole second": datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC),
+    "time": datetime(2026, 1, 2, 3, 4, 5, 678_000, tzinfo=UTC),
 }
 
 OPTIONS = {

@@ -1,8 +1,6 @@
 """Tests for Arrow results and imports."""
 
-from __future__ import annotations
-
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 from importlib import import_module
 from typing import Any
@@ -25,7 +23,7 @@ def test_pandas_and_polars_get_exact_values(client: ThemisClient) -> None:
         "n": 2**53 + 1,
         "share": Decimal(2**53 + 1) / 4,
         "huge": str(10**40),
-        "at": datetime(2026, 1, 1, tzinfo=timezone.utc),
+        "at": datetime(2026, 1, 1, tzinfo=UTC),
         "doc": '{"a": 1}',
     }
     rows = [first, first | {"n": None, "share": None}]

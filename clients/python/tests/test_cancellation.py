@@ -1,7 +1,5 @@
 """Cancels calls after every possible number of event loop iterations, and checks for leaks."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

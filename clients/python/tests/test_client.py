@@ -1,7 +1,5 @@
 """Language-specific tests. Behavior shared by all clients is tested in `conformance/sdk`."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import pickle
@@ -9,7 +7,7 @@ import socket
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import anyio
 import pytest
@@ -89,7 +87,7 @@ def test_the_deadline_holds_though_the_server_keeps_sending() -> None:
 def test_a_time_without_zone_is_refused(client: ThemisClient) -> None:
     with pytest.raises(InvalidField, match="time zone"):
         client.query("RETURN @at", at=datetime(2026, 1, 1)).first()
-    at = datetime(2026, 1, 1, tzinfo=timezone.utc)
+    at = datetime(2026, 1, 1, tzinfo=UTC)
     assert client.query("RETURN @at", at=at).first() == "2026-01-01T00:00:00.000Z"
 
 

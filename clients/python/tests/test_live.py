@@ -1,7 +1,5 @@
 """Tests for live queries in the asynchronous client. The shared cases test the blocking one."""
 
-from __future__ import annotations
-
 from uuid import uuid4
 
 import anyio

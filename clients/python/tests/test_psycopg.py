@@ -1,10 +1,8 @@
 """Compares `sql` with psycopg on the same server."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Callable, Iterator
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from ipaddress import ip_address, ip_interface, ip_network
 from pathlib import Path
@@ -76,7 +74,7 @@ def _comparable(value: Any) -> str:
     if isinstance(value, dict):
         return str(sorted(cast("dict[str, Any]", value).items()))
     is_aware = isinstance(value, datetime) and value.tzinfo is not None
-    return repr(value.astimezone(timezone.utc) if is_aware else value)
+    return repr(value.astimezone(UTC) if is_aware else value)
 
 
 def test_values_have_the_same_meaning(outcomes: Outcomes) -> None:

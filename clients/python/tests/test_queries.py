@@ -1,8 +1,6 @@
 """Tests for SQL rows and the query builder."""
 
-from __future__ import annotations
-
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any
 
@@ -13,7 +11,7 @@ from themisdb.errors import InvalidField
 
 
 def test_sql_rows_have_names_and_types(client: ThemisClient) -> None:
-    at = datetime(2026, 1, 1, 0, 0, 0, 500_000, timezone.utc)
+    at = datetime(2026, 1, 1, 0, 0, 0, 500_000, UTC)
     query = "SELECT $1::timestamptz(3) AS at, ARRAY[1.50, NULL] AS n, 'infinity'::date AS n"
     (row,) = client.sql(query, [at])
     assert row == (at, [Decimal("1.50"), None], "infinity")

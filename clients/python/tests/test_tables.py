@@ -1,8 +1,6 @@
 """Tests for pandas and NumPy input and output."""
 
-from __future__ import annotations
-
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from decimal import Decimal
 from importlib import import_module
 from typing import Any
@@ -116,7 +114,7 @@ def test_declared_types_come_back(client: ThemisClient) -> None:
         "wide": Decimal("12345678901234567890.12"),
         "bytes": b"\x00\xff",
         "float": 1.0,
-        "timestamp": datetime(2026, 12, 1, 1, 2, 3, 4, timezone.utc),
+        "timestamp": datetime(2026, 12, 1, 1, 2, 3, 4, UTC),
         "date": date(2026, 12, 1),
         "uuid": uuid4(),
     }

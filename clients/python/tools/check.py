@@ -5,8 +5,6 @@
 Use a server that holds no important data. The virtual environment is kept in `.check`.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import venv

@@ -6,8 +6,6 @@
 Requires ruff, to sort the imports and format the output.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

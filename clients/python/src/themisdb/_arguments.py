@@ -1,7 +1,5 @@
 """Binds the arguments of methods that have two signatures."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Converts between Arrow streams and the tables of pyarrow, pandas and Polars."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from importlib import import_module
 from typing import Any

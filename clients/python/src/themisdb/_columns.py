@@ -1,7 +1,5 @@
 """Converts the JSON values of declared columns to Python's types."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from datetime import date, datetime
 from decimal import Decimal

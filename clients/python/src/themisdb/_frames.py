@@ -1,7 +1,5 @@
 """Encodes and decodes the frame protocol. See `docs/internals/frames.md`."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping
 from typing import NamedTuple

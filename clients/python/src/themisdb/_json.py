@@ -2,12 +2,10 @@
 represent.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Mapping
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from decimal import Decimal
 from typing import Any, cast
 from uuid import UUID
@@ -80,7 +78,7 @@ def _numpy_days(value: Any) -> object:
 def _text_of_time(time: datetime) -> str:
     if time.tzinfo is None:
         raise TypeError
-    utc = time.astimezone(timezone.utc)
+    utc = time.astimezone(UTC)
     parts = "milliseconds" if utc.microsecond % 1000 == 0 else "microseconds"
     if getattr(time, "nanosecond", 0) != 0:
         # A pandas Timestamp.
@@ -137,7 +135,7 @@ def _search_text(value: str, location: str) -> ThemisError | None:
 
 def _search_other(value: object, path: str, location: str) -> ThemisError | None:
     if isinstance(value, datetime) and value.tzinfo is None:
-        return InvalidField(f"the time{location} has no time zone; use datetime.now(timezone.utc)")
+        return InvalidField(f"the time{location} has no time zone; use datetime.now(UTC)")
     try:
         return _search(_other(value), path)
     except TypeError:

@@ -1,7 +1,5 @@
 """Converts HTTP responses to values and exceptions."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, cast

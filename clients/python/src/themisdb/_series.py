@@ -1,21 +1,19 @@
 """Types for the timestamps and tags of time series."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from importlib import import_module
-from typing import Any, TypeAlias
+from typing import Any
 
 from ._types import Array
 from .errors import InvalidField
 
 #: A timezone-aware datetime, an ISO 8601 string, or milliseconds since the Unix epoch.
-Time: TypeAlias = datetime | str | int
-Times: TypeAlias = Sequence[Time] | Array
-Tags: TypeAlias = Mapping[str, str | float | bool]
+type Time = datetime | str | int
+type Times = Sequence[Time] | Array
+type Tags = Mapping[str, str | float | bool]
 #: Selects series by tag value. A list matches any of its values.
-TagFilter: TypeAlias = Mapping[str, str | float | bool | Sequence[str | float | bool]]
+type TagFilter = Mapping[str, str | float | bool | Sequence[str | float | bool]]
 
 
 def times_in_json(times: Times) -> object:

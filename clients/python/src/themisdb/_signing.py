@@ -2,8 +2,6 @@
 `docs/reference/signed-requests.md`.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """The results of SQL statements, with Python's types."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from datetime import date, datetime, time, timedelta
@@ -49,7 +47,7 @@ class SqlResult:
         self._names = list(positions)
         parsers = [_parsers.get(_DECORATIONS.sub("", each["type"])) for each in self.columns]
         for values in response["rows"]:
-            row = SqlRow(map(_convert, parsers, values))
+            row = SqlRow(map(_convert, parsers, values, strict=True))
             row._positions = positions
             self.rows.append(row)
 
@@ -72,20 +70,8 @@ class SqlResult:
         return frame_of([dict(row) for row in self.rows]).reindex(columns=self._names)
 
 
-def _padded(text: str) -> str:
-    """Python 3.10 reads only fractions of three or six digits."""
-    return re.sub(r"\.\d+", lambda fraction: fraction[0].ljust(7, "0"), text)
-
-
-def _timestamp(text: str) -> datetime:
-    return datetime.fromisoformat(_padded(text))
-
-
 def _time(text: str) -> time | str:
-    if text >= "24":
-        return text
-    # Python 3.10 reads only offsets that have minutes.
-    return time.fromisoformat(_padded(re.sub(r"[+-]\d\d$", r"\g<0>:00", text)))
+    return text if text >= "24" else time.fromisoformat(text)
 
 
 _INTERVAL = re.compile(
@@ -123,8 +109,8 @@ _parsers: Mapping[str, Callable[[Any], object]] = {
     "oid": int,
     "inet": lambda text: ip_interface(text) if "/" in text else ip_address(text),
     "cidr": ip_network,
-    "timestamp without time zone": _timestamp,
-    "timestamp with time zone": _timestamp,
+    "timestamp without time zone": datetime.fromisoformat,
+    "timestamp with time zone": datetime.fromisoformat,
 }
 
 
@@ -135,6 +121,6 @@ def _convert(parse: Callable[[Any], object] | None, value: Any) -> Any:
         return [_convert(parse, item) for item in cast("list[Any]", value)]
     try:
         return parse(value)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         # Python has no infinite dates, and no years outside 1 to 9999.
         return value

@@ -1,7 +1,5 @@
 """The parameters of SQL statements, with the types that psycopg gives them."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping, Set
 from datetime import date, datetime, time, timedelta

@@ -1,7 +1,5 @@
 """Converts between documents and pandas DataFrames, without losing data."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from importlib import import_module

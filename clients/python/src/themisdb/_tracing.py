@@ -1,7 +1,5 @@
 """OpenTelemetry integration. Imported only if the client has a tracer."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Generator
 from contextlib import contextmanager

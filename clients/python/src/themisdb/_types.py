@@ -1,13 +1,9 @@
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal, Protocol, TypeAlias, TypedDict
-
-from typing_extensions import NotRequired
+from typing import Any, Literal, NotRequired, Protocol, TypedDict
 
 #: A stored document, including `_key`, `_id`, `_rev` and `_urn`.
-Document: TypeAlias = dict[str, Any]
+type Document = dict[str, Any]
 
 
 class Array(Protocol):
@@ -16,9 +12,9 @@ class Array(Protocol):
     def tolist(self) -> Any: ...
 
 
-Numbers: TypeAlias = Sequence[float] | Array
+type Numbers = Sequence[float] | Array
 
-Direction: TypeAlias = Literal["outbound", "inbound", "any"]
+type Direction = Literal["outbound", "inbound", "any"]
 
 
 class WriteResult(TypedDict):

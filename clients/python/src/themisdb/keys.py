@@ -1,7 +1,5 @@
 """URNs, UUIDs and ring tokens, computed exactly as the server computes them."""
 
-from __future__ import annotations
-
 import re
 import uuid
 from typing import NamedTuple

@@ -9,10 +9,8 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, 
 from dataclasses import replace
 from inspect import iscoroutine
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Literal, Self, cast
 from urllib.parse import quote
-
-from typing_extensions import Self
 
 from .._call import Call, Protocol, TransactionHandle
 from .._certs import context_of_folder
@@ -43,8 +41,6 @@ from .transport import AsyncTransport
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Tracer
-
-R = TypeVar("R")
 
 
 class AsyncTransaction(AsyncScope):
@@ -104,7 +100,7 @@ class AsyncTransaction(AsyncScope):
             self._is_in_doubt = True
             try:
                 return cast("dict[str, Any]", await self._session.call(call))
-            except (WriteConflict, TransactionLost, TransactionEnded):
+            except WriteConflict, TransactionLost, TransactionEnded:
                 raise
             except ThemisError as error:
                 self._is_in_doubt = call.repeatable or is_in_doubt(error)
@@ -408,7 +404,7 @@ class AsyncThemisClient(AsyncScope):
         session.home = routes.placement_of_value(shard_key)
         return AsyncTransaction(session)
 
-    async def transaction(
+    async def transaction[R](
         self,
         body: Callable[[AsyncTransaction], Awaitable[R]],
         *,
@@ -470,7 +466,7 @@ class AsyncThemisClient(AsyncScope):
         params: Mapping[str, object] | Sequence[object] | None = None,
         *,
         retry_timeout: float = 60,
-    ) -> AsyncGenerator[list[Any], None]:
+    ) -> AsyncGenerator[list[Any]]:
         """Yields the result of a read-only query, and a new one whenever a commit changes it.
 
         A slow loop skips to the newest result. Unchanged rows are the same objects as before, so
@@ -623,7 +619,7 @@ class AsyncThemisClient(AsyncScope):
         await self.aclose()
 
 
-def _finished(result: R) -> R:
+def _finished[R](result: R) -> R:
     if iscoroutine(result):
         result.close()
         raise InvalidField(

@@ -1,13 +1,9 @@
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import AsyncIterator, Mapping
 from types import TracebackType
-from typing import Any, cast
+from typing import Any, Self, cast
 from urllib.parse import quote
-
-from typing_extensions import Self
 
 from .._call import Call
 from .._error import ThemisError

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import json
 import random
 import threading
@@ -53,7 +51,7 @@ class AsyncLiveConnection:
 
     async def follow(
         self, request: dict[str, Any], retry_timeout: float
-    ) -> AsyncGenerator[list[Any], None]:
+    ) -> AsyncGenerator[list[Any]]:
         id = str(next(self._ids))
         subscription = _Subscription({**json.loads(encode(request)), "id": id}, retry_timeout)
         with self._lock:

@@ -6,23 +6,20 @@ import sys
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Generator
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any, Self
 
 import anyio
-from typing_extensions import Self
 
 sleep = anyio.sleep
 Lock = anyio.Lock
 Event = anyio.Event
 
 
-T = TypeVar("T")
-
 #: The event loop keeps only weak references to its tasks.
-_background: set["asyncio.Future[Any]"] = set()
+_background: set[asyncio.Future[Any]] = set()
 
 
-async def finish(work: Callable[[], Awaitable[T]]) -> T:
+async def finish[T](work: Callable[[], Awaitable[T]]) -> T:
     """Runs work to its end, even if the caller is cancelled.
 
     With asyncio the cancellation is immediate, and the work continues in the background. With
@@ -52,14 +49,14 @@ def detach(work: Callable[[], Awaitable[None]]) -> None:
         _in_background(quietly())
 
 
-def _in_background(work: Awaitable[T]) -> "asyncio.Future[T]":
+def _in_background[T](work: Awaitable[T]) -> asyncio.Future[T]:
     task = asyncio.ensure_future(work)
     _background.add(task)
     task.add_done_callback(_forget)
     return task
 
 
-def _forget(task: "asyncio.Future[Any]") -> None:
+def _forget(task: asyncio.Future[Any]) -> None:
     _background.discard(task)
     if not task.cancelled():
         # Mark the exception as retrieved, or asyncio would log it if the caller was cancelled.

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import ssl
 import time
 from collections import defaultdict
@@ -112,7 +110,7 @@ class AsyncTransport:
             if await connection.open(request, opening):
                 return connection
             pause = _AFTER_REFUSAL
-        except (httpx.TimeoutException, httpcore.TimeoutException, RequestTimeout):
+        except httpx.TimeoutException, httpcore.TimeoutException, RequestTimeout:
             pause = _AFTER_REFUSAL
         except (httpx.HTTPError, *BROKEN):
             # If the server is down, the HTTP fallback reports the error.

@@ -1,6 +1,4 @@
 # Made from _async by tools/make_sync.py.
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterator
 from time import monotonic

@@ -10,10 +10,8 @@ from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import replace
 from inspect import iscoroutine
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Literal, Self, cast
 from urllib.parse import quote
-
-from typing_extensions import Self
 
 from .._call import Call, Protocol, TransactionHandle
 from .._certs import context_of_folder
@@ -44,8 +42,6 @@ from .transport import Transport
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Tracer
-
-R = TypeVar("R")
 
 
 class Transaction(Scope):
@@ -105,7 +101,7 @@ class Transaction(Scope):
             self._is_in_doubt = True
             try:
                 return cast("dict[str, Any]", self._session.call(call))
-            except (WriteConflict, TransactionLost, TransactionEnded):
+            except WriteConflict, TransactionLost, TransactionEnded:
                 raise
             except ThemisError as error:
                 self._is_in_doubt = call.repeatable or is_in_doubt(error)
@@ -409,7 +405,7 @@ class ThemisClient(Scope):
         session.home = routes.placement_of_value(shard_key)
         return Transaction(session)
 
-    def transaction(
+    def transaction[R](
         self,
         body: Callable[[Transaction], R],
         *,
@@ -471,7 +467,7 @@ class ThemisClient(Scope):
         params: Mapping[str, object] | Sequence[object] | None = None,
         *,
         retry_timeout: float = 60,
-    ) -> Generator[list[Any], None]:
+    ) -> Generator[list[Any]]:
         """Yields the result of a read-only query, and a new one whenever a commit changes it.
 
         A slow loop skips to the newest result. Unchanged rows are the same objects as before, so
@@ -624,7 +620,7 @@ class ThemisClient(Scope):
         self.close()
 
 
-def _finished(result: R) -> R:
+def _finished[R](result: R) -> R:
     if iscoroutine(result):
         result.close()
         raise InvalidField(

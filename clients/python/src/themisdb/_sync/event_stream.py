@@ -1,6 +1,4 @@
 # Made from _async by tools/make_sync.py.
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, cast
 

@@ -1,6 +1,4 @@
 # Made from _async by tools/make_sync.py.
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 

@@ -1,6 +1,4 @@
 # Made from _async by tools/make_sync.py.
-from __future__ import annotations
-
 import json
 import random
 import threading
@@ -52,7 +50,7 @@ class LiveConnection:
         self._stream: _Stream | None = None
         self._ids = count(1)
 
-    def follow(self, request: dict[str, Any], retry_timeout: float) -> Generator[list[Any], None]:
+    def follow(self, request: dict[str, Any], retry_timeout: float) -> Generator[list[Any]]:
         id = str(next(self._ids))
         subscription = _Subscription({**json.loads(encode(request)), "id": id}, retry_timeout)
         with self._lock:

@@ -6,9 +6,7 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, TypeVar
-
-from typing_extensions import Self
+from typing import Any, Self
 
 sleep = time.sleep
 Lock = threading.Lock
@@ -18,10 +16,7 @@ Slots = threading.Semaphore
 connection_owner = os.getpid
 
 
-T = TypeVar("T")
-
-
-def finish(work: Callable[[], T]) -> T:
+def finish[T](work: Callable[[], T]) -> T:
     """Runs work to its end. No protection is needed, because blocking calls cannot be cancelled."""
     return work()
 

@@ -1,13 +1,9 @@
 # Made from _async by tools/make_sync.py.
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Literal, cast, overload
+from typing import Any, Literal, Unpack, cast, overload
 from urllib.parse import quote
-
-from typing_extensions import Unpack
 
 from .._arguments import bind
 from .._arrow import ARROW_TYPE, ArrowResult

@@ -1,6 +1,4 @@
 # Made from _async by tools/make_sync.py.
-from __future__ import annotations
-
 import uuid
 from dataclasses import dataclass, field, replace
 from typing import Any

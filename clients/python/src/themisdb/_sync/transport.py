@@ -1,6 +1,4 @@
 # Made from _async by tools/make_sync.py.
-from __future__ import annotations
-
 import ssl
 import time
 from collections import defaultdict
@@ -113,7 +111,7 @@ class Transport:
             if connection.open(request, opening):
                 return connection
             pause = _AFTER_REFUSAL
-        except (httpx.TimeoutException, httpcore.TimeoutException, RequestTimeout):
+        except httpx.TimeoutException, httpcore.TimeoutException, RequestTimeout:
             pause = _AFTER_REFUSAL
         except (httpx.HTTPError, *BROKEN):
             # If the server is down, the HTTP fallback reports the error.

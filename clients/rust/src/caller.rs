@@ -20,8 +20,8 @@ use crate::transport::{Request, Response, Transport};
 use crate::{Error, ErrorCode, Result};
 
 const MAP_TIMEOUT: Duration = Duration::from_secs(2);
-const TIMED_KEY: Duration = Duration::from_secs(15 * 60);
-const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 86_400);
+const TIMED_KEY: Duration = Duration::from_mins(15);
+const TIMEOUT_MAX: Duration = Duration::from_hours(24 * 24);
 /// The maximum number of times that one call is signed. Each signature is accepted only once. If a leader
 /// accepts a request and then steps down, it forwards the request to the new leader, which rejects it as a
 /// replay. The client must then sign the request again.

@@ -12,7 +12,7 @@ pub(crate) fn with_folder(builder: ClientBuilder, folder: &Path) -> Result<Clien
         invalid(&format!("the files in {} cannot be used: {error}", folder.display()))
     };
     let root = Certificate::from_pem(&read(folder, "root.crt")?).map_err(unusable)?;
-    let builder = builder.tls_built_in_root_certs(false).add_root_certificate(root);
+    let builder = builder.tls_certs_only([root]);
     if !folder.join("client.crt").exists() {
         return Ok(builder);
     }

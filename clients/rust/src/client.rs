@@ -537,11 +537,8 @@ impl Transaction {
         self.begin(&json!({})).await?;
         // The suffix of the idempotency key tells the server on which shard to store the key's record. Choose
         // a shard that the transaction already uses, so that the commit does not involve an additional one.
-        let suffix = self
-            .home
-            .or(*lock(&self.last_placement))
-            .map(|placement| format!("@{placement}"))
-            .unwrap_or_default();
+        let suffix =
+            self.home.or(*lock(&self.last_placement)).map_or_default(|placement| format!("@{placement}"));
         let id = self.handle.id.get().map_or("", String::as_str);
         let mut call = Call::write(Method::POST, "/transaction/commit");
         let prefix = self.caller.key_prefix(None);

@@ -370,7 +370,7 @@ impl Session {
             call.has_movable_key = is_free && self.caller.routes.may_be_sharded();
             // The `@…` suffix of the idempotency key tells the server to store the key's record on the same
             // shard as the entity. The write then involves only one shard.
-            let suffix = call.placement.map(|placement| format!("@{placement}")).unwrap_or_default();
+            let suffix = call.placement.map_or_default(|placement| format!("@{placement}"));
             let prefix = self.caller.key_prefix(call.timeout);
             let key = idempotency_key.unwrap_or_else(|| format!("{prefix}{}{suffix}", Uuid::new_v4()));
             call.headers.push(("idempotency-key", key));

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
+use aws_lc_rs::rand::SystemRandom;
+use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
-use ring::rand::SystemRandom;
-use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
 use uuid::Uuid;
 
 use crate::caller::Call;
@@ -27,8 +27,7 @@ impl RequestSigner {
 
     fn load(folder: &Path) -> Option<Self> {
         let pkcs8 = first_pem_block(&folder.join("client.key"))?;
-        let key =
-            EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &pkcs8, &SystemRandom::new()).ok()?;
+        let key = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &pkcs8).ok()?;
         Some(Self { certificate: first_pem_block(&folder.join("client.crt"))?, key })
     }
 
@@ -71,7 +70,7 @@ impl RequestSigner {
 }
 
 fn digest(bytes: &[u8]) -> String {
-    BASE64.encode(ring::digest::digest(&ring::digest::SHA256, bytes))
+    BASE64.encode(aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, bytes))
 }
 
 fn first_pem_block(path: &Path) -> Option<Vec<u8>> {

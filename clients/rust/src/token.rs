@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::session::Session;
 use crate::{Error, ErrorCode, Result, ThemisClient};
 
-const DEFAULT_LIFE: Duration = Duration::from_secs(900);
+const DEFAULT_LIFE: Duration = Duration::from_mins(15);
 
 /// A request for a signed token. Awaiting it returns the token.
 #[must_use = "the request is sent only when it is awaited"]

@@ -96,10 +96,10 @@ impl Transport {
             }
             _ => None,
         };
-        if let Some(connection) = connection {
-            if let Some(outcome) = connection.exchange(&request).await {
-                return outcome;
-            }
+        if let Some(connection) = connection
+            && let Some(outcome) = connection.exchange(&request).await
+        {
+            return outcome;
         }
         let origin = request.origin;
         Self::by_http(&http, request).await.map_err(|error| connection_failed(origin, &error))
@@ -162,14 +162,20 @@ async fn upgrade(request: reqwest::RequestBuilder, defaults: HeaderMap) -> Resul
 }
 
 fn default_http(certs: Option<&Path>) -> Result<reqwest::Client> {
-    let mut builder = reqwest::Client::builder().no_proxy().http1_only().connect_timeout(CONNECT_TIMEOUT);
-    #[cfg(feature = "tls")]
-    if let Some(folder) = certs {
-        builder = crate::certs::with_folder(builder, folder)?;
-    }
-    #[cfg(not(feature = "tls"))]
-    debug_assert!(certs.is_none());
-    builder.redirect(reqwest::redirect::Policy::none()).build().map_err(|error| {
+    let builder = || {
+        let plain = reqwest::Client::builder().no_proxy().http1_only();
+        plain.connect_timeout(CONNECT_TIMEOUT).redirect(reqwest::redirect::Policy::none())
+    };
+    let built = match certs {
+        #[cfg(feature = "tls")]
+        Some(folder) => crate::certs::with_folder(builder(), folder)?.build(),
+        // reqwest refuses a system without certificate authorities, although `http` needs none.
+        #[cfg(feature = "tls")]
+        None => builder().build().or_else(|_| builder().tls_certs_only([]).build()),
+        #[cfg(not(feature = "tls"))]
+        _ => builder().build(),
+    };
+    built.map_err(|error| {
         Error::new(ErrorCode::ConfigInvalid, format!("cannot create the HTTP client: {error}"))
     })
 }

@@ -7,8 +7,7 @@ import { parseArgs } from 'node:util';
 import { checkNode, install, root } from './lib/prepare.mjs';
 import { isAvailable, pythonWith, runIn, sourceFiles, toolsFolder } from './lib/tools.mjs';
 
-// The newest version that runs on Java 17.
-const javaFormatVersion = '1.28.0';
+const javaFormatVersion = '2.0.0';
 const actionlintVersion = '1.7.12';
 
 const { values, positionals } = parseArgs({

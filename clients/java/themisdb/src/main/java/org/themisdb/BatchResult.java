@@ -1,9 +1,9 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
 
 /** The outcome of a batch write. The items are in request order. */
 public record BatchResult(List<Item> items, int written, int failed) {

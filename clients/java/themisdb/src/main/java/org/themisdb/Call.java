@@ -1,6 +1,5 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashMap;
@@ -8,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
+import tools.jackson.databind.JsonNode;
 
 /** One HTTP API call. Not thread-safe. */
 final class Call {

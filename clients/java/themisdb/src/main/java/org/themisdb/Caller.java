@@ -1,9 +1,5 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -16,6 +12,10 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Executes calls: picks a node, enforces the deadline, and retries when that is safe. */
 final class Caller {
@@ -154,7 +154,7 @@ final class Caller {
         }
         boolean maySign = options.signer != null && call.signFor == null;
         if (maySign && error.is(ErrorCode.SIGNATURE_REQUIRED)) {
-          call.signFor = error.details().path("cluster").asText();
+          call.signFor = error.details().path("cluster").asString();
           continue;
         }
         boolean isReplayed = call.signFor != null && error.is(ErrorCode.REQUEST_REPLAYED);
@@ -162,7 +162,7 @@ final class Caller {
         if (call.hasMovableKey && !RetryPolicy.wasNeverStarted(error)) {
           call.hasMovableKey = false;
           if (error.is(ErrorCode.IDEMPOTENCY_SHARD_DOWN)) {
-            String suffix = "@" + error.details().path("ring_token").asText();
+            String suffix = "@" + error.details().path("ring_token").asString();
             call.headers.merge("idempotency-key", suffix, String::concat);
             continue;
           }
@@ -254,7 +254,7 @@ final class Caller {
     }
     if (response.status() == 503) endpoints.failed(origin);
     JsonNode error = body.path("error");
-    if (!error.path("code").isTextual()) throw unexpectedResponse(response.status());
+    if (!error.path("code").isString()) throw unexpectedResponse(response.status());
     throw ThemisException.of(error, response.status(), body);
   }
 
@@ -317,7 +317,7 @@ final class Caller {
     if (response.body().isEmpty()) return MissingNode.getInstance();
     try {
       return Json.parse(response.body());
-    } catch (JsonProcessingException error) {
+    } catch (JacksonException error) {
       throw unexpectedResponse(response.status());
     }
   }

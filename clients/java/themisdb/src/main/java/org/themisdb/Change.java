@@ -1,7 +1,7 @@
 package org.themisdb;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * One committed change. {@code operation} is {@code insert}, {@code update}, {@code remove}, {@code

@@ -1,15 +1,14 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.databind.DeserializationContext;
-import com.fasterxml.jackson.databind.JsonDeserializer;
-import com.fasterxml.jackson.databind.JsonSerializer;
-import com.fasterxml.jackson.databind.SerializerProvider;
-import com.fasterxml.jackson.databind.module.SimpleModule;
-import java.io.IOException;
 import java.math.BigDecimal;
 import java.util.HexFormat;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.DeserializationContext;
+import tools.jackson.databind.SerializationContext;
+import tools.jackson.databind.ValueDeserializer;
+import tools.jackson.databind.ValueSerializer;
+import tools.jackson.databind.module.SimpleModule;
 
 /** Maps {@code byte[]} and {@code BigDecimal} to the JSON of bytes and decimal columns. */
 final class ColumnTypes {
@@ -25,19 +24,18 @@ final class ColumnTypes {
         .addSerializer(BigDecimal.class, new DecimalWriter());
   }
 
-  private static final class HexWriter extends JsonSerializer<byte[]> {
+  private static final class HexWriter extends ValueSerializer<byte[]> {
     @Override
-    public void serialize(byte[] value, JsonGenerator out, SerializerProvider provider)
-        throws IOException {
+    public void serialize(byte[] value, JsonGenerator out, SerializationContext context) {
       out.writeString(HexFormat.of().formatHex(value));
     }
   }
 
-  private static final class HexReader extends JsonDeserializer<byte[]> {
+  private static final class HexReader extends ValueDeserializer<byte[]> {
     @Override
-    public byte[] deserialize(JsonParser in, DeserializationContext context) throws IOException {
+    public byte[] deserialize(JsonParser in, DeserializationContext context) {
       try {
-        return HexFormat.of().parseHex(in.getText());
+        return HexFormat.of().parseHex(in.getString());
       } catch (IllegalArgumentException error) {
         return context.reportInputMismatch(byte[].class, "bytes must be hexadecimal digits");
       }
@@ -45,10 +43,9 @@ final class ColumnTypes {
   }
 
   /** Writes a decimal as a JSON number if that preserves its value, and otherwise as a string. */
-  private static final class DecimalWriter extends JsonSerializer<BigDecimal> {
+  private static final class DecimalWriter extends ValueSerializer<BigDecimal> {
     @Override
-    public void serialize(BigDecimal value, JsonGenerator out, SerializerProvider provider)
-        throws IOException {
+    public void serialize(BigDecimal value, JsonGenerator out, SerializationContext context) {
       double number = value.doubleValue();
       boolean isExact =
           value.stripTrailingZeros().precision() <= DOUBLE_DIGITS

@@ -1,6 +1,5 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayOutputStream;
@@ -25,6 +24,7 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import org.themisdb.Frames.Frame;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A frame protocol connection to one node, multiplexed across all threads. Dedicated reader and
@@ -93,10 +93,9 @@ final class FrameConnection {
     while (calls.putIfAbsent(lastCall, response) != null);
     int call = lastCall;
     outgoing.add(new Frame(Frames.REQUEST, Frames.END, call, body));
-    response.whenComplete(
-        (value, error) -> {
-          if (response.isCancelled()) outgoing.add(Frame.empty(Frames.CANCEL, call));
-        });
+    response.whenComplete((value, error) -> {
+      if (response.isCancelled()) outgoing.add(Frame.empty(Frames.CANCEL, call));
+    });
     return response;
   }
 

@@ -128,13 +128,12 @@ final class Frames {
     out.write(method);
     writeText(out, request.path());
     out.write(own.size());
-    own.forEach(
-        (name, value) -> {
-          int number = headerNames.indexOf(name) + 1;
-          out.write(number);
-          if (number == 0) writeText(out, name);
-          writeText(out, value);
-        });
+    own.forEach((name, value) -> {
+      int number = headerNames.indexOf(name) + 1;
+      out.write(number);
+      if (number == 0) writeText(out, name);
+      writeText(out, value);
+    });
     // Each string's length is stored in two bytes. If the headers exceed 65,535 bytes, one of those
     // lengths may have overflowed, so the request must use HTTP.
     if (out.size() > 0xffff) return null;

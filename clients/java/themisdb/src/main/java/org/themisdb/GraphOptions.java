@@ -1,7 +1,7 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Selects the edges that a traversal or path search follows. Start from {@link #none()}. */
 public final class GraphOptions {

@@ -1,8 +1,8 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.List;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The outcome of an import. {@code errors} holds only the first errors, with their line numbers.

@@ -1,23 +1,10 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.JsonSerializer;
-import com.fasterxml.jackson.databind.SerializationFeature;
-import com.fasterxml.jackson.databind.SerializerProvider;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.module.SimpleModule;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
-import com.fasterxml.jackson.datatype.jsr310.ser.InstantSerializer;
-import com.fasterxml.jackson.datatype.jsr310.ser.OffsetDateTimeSerializer;
-import com.fasterxml.jackson.datatype.jsr310.ser.ZonedDateTimeSerializer;
-import java.io.IOException;
 import java.sql.Timestamp;
 import java.time.Instant;
+import java.time.Month;
 import java.time.OffsetDateTime;
+import java.time.Year;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
@@ -25,6 +12,21 @@ import java.time.format.DateTimeFormatterBuilder;
 import java.time.temporal.ChronoField;
 import java.util.Locale;
 import java.util.Map;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.exc.StreamConstraintsException;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.SerializationContext;
+import tools.jackson.databind.ValueSerializer;
+import tools.jackson.databind.cfg.DateTimeFeature;
+import tools.jackson.databind.ext.javatime.ser.InstantSerializer;
+import tools.jackson.databind.ext.javatime.ser.OffsetDateTimeSerializer;
+import tools.jackson.databind.ext.javatime.ser.ZonedDateTimeSerializer;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.module.SimpleModule;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.ser.std.ToStringSerializer;
 
 /** JSON encoding that preserves 64-bit integers and rejects values that JSON cannot represent. */
 final class Json {
@@ -37,43 +39,51 @@ final class Json {
           .toFormatter(Locale.ROOT)
           .withZone(ZoneOffset.UTC);
 
+  /** Jackson's own defaults would change the form in which documents are stored. */
   static final JsonMapper mapper =
-      JsonMapper.builder()
-          .addModule(new JavaTimeModule())
+      JsonMapper.builderWithJackson2Defaults()
+          .accessorNaming(new FieldNames())
           .addModule(
-              new SimpleModule("times")
+              new SimpleModule("texts")
                   .addSerializer(Instant.class, new InstantText())
                   .addSerializer(OffsetDateTime.class, new OffsetDateTimeText())
                   .addSerializer(ZonedDateTime.class, new ZonedDateTimeSerializer(TIME_FORMAT))
-                  .addSerializer(Timestamp.class, new TimestampText()))
+                  .addSerializer(Timestamp.class, new TimestampText())
+                  .addSerializer(java.sql.Date.class, ToStringSerializer.instance)
+                  .addSerializer(Month.class, ToStringSerializer.instance)
+                  .addSerializer(Year.class, ToStringSerializer.instance)
+                  .addSerializer(Locale.class, ToStringSerializer.instance)
+                  .addKeySerializer(Locale.class, new LocaleKey()))
           .addModule(ColumnTypes.module())
           .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
-          .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
+          .disable(DateTimeFeature.WRITE_DATES_AS_TIMESTAMPS)
           // Application classes do not have to declare the system attributes.
           .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
           .build();
 
   private static final class InstantText extends InstantSerializer {
-    private static final long serialVersionUID = 1;
-
     InstantText() {
-      super(INSTANCE, false, false, TIME_FORMAT);
+      super(INSTANCE, TIME_FORMAT, false, false, null);
     }
   }
 
   private static final class OffsetDateTimeText extends OffsetDateTimeSerializer {
-    private static final long serialVersionUID = 1;
-
     OffsetDateTimeText() {
-      super(INSTANCE, false, false, TIME_FORMAT);
+      super(INSTANCE, TIME_FORMAT, false, false, null);
     }
   }
 
-  private static final class TimestampText extends JsonSerializer<Timestamp> {
+  private static final class TimestampText extends ValueSerializer<Timestamp> {
     @Override
-    public void serialize(Timestamp value, JsonGenerator out, SerializerProvider provider)
-        throws IOException {
+    public void serialize(Timestamp value, JsonGenerator out, SerializationContext context) {
       out.writeString(TIME_FORMAT.format(value.toInstant()));
+    }
+  }
+
+  private static final class LocaleKey extends ValueSerializer<Locale> {
+    @Override
+    public void serialize(Locale value, JsonGenerator out, SerializationContext context) {
+      out.writeName(value.toString());
     }
   }
 
@@ -83,7 +93,7 @@ final class Json {
     return mapper.createObjectNode();
   }
 
-  static JsonNode parse(String text) throws JsonProcessingException {
+  static JsonNode parse(String text) {
     return mapper.readTree(text);
   }
 
@@ -93,25 +103,17 @@ final class Json {
    */
   static JsonNode tree(Object value) {
     try {
-      JsonNode tree = mapper.valueToTree(value);
+      JsonNode tree = mapper.valueToTree(new DepthLimit(value));
       check(tree, "");
       return tree;
-    } catch (IllegalArgumentException | StackOverflowError error) {
+    } catch (JacksonException | StackOverflowError error) {
       throw new ThemisException(
           ErrorCode.INVALID_FIELD,
-          isOverflow(error)
+          error instanceof StreamConstraintsException || error instanceof StackOverflowError
               ? "a value contains itself or is nested too deeply; send a key instead of the"
                   + " reference"
               : "a value cannot be represented in JSON: " + error.getMessage());
     }
-  }
-
-  /**
-   * Whether the error was caused by a cyclic value. Jackson overflows the stack on such a value,
-   * and may wrap the {@code StackOverflowError} in another exception.
-   */
-  private static boolean isOverflow(Throwable error) {
-    return error != null && (error instanceof StackOverflowError || isOverflow(error.getCause()));
   }
 
   static String text(JsonNode tree) {
@@ -121,7 +123,7 @@ final class Json {
   static <T> T read(JsonNode tree, Class<T> type) {
     try {
       return type.isInstance(tree) ? type.cast(tree) : mapper.treeToValue(tree, type);
-    } catch (JsonProcessingException error) {
+    } catch (JacksonException error) {
       throw new ThemisException(
           ErrorCode.INVALID_FIELD,
           "the response does not match " + type.getName() + ": " + error.getOriginalMessage());
@@ -136,8 +138,8 @@ final class Json {
       }
     } else if (node.isArray()) {
       for (int i = 0; i < node.size(); i++) check(node.get(i), path + "[" + i + "]");
-    } else if (node.isTextual()) {
-      checkText(node.textValue(), path);
+    } else if (node.isString()) {
+      checkText(node.stringValue(), path);
     } else if (node.isFloatingPointNumber() && !Double.isFinite(node.doubleValue())) {
       throw new ThemisException(
           ErrorCode.NUMBER_OUT_OF_RANGE,

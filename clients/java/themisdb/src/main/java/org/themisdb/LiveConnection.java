@@ -1,8 +1,5 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.net.http.HttpResponse.BodySubscribers;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -14,6 +11,9 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** All subscriptions of a client to one namespace. They share a stream while there are any. */
 final class LiveConnection {
@@ -99,9 +99,9 @@ final class LiveConnection {
 
   private synchronized void handle(Stream stream, JsonNode event) {
     if (stream != current) return;
-    String id = event.path("id").asText();
+    String id = event.path("id").asString();
     if (event.has("stream")) {
-      stream.id = event.path("stream").asText();
+      stream.id = event.path("stream").asString();
       stream.flush();
     } else if (event.has("problem")) {
       JsonNode problem = event.path("problem");
@@ -171,10 +171,9 @@ final class LiveConnection {
     void flush() {
       if (id == null || isSending) return;
       isSending = true;
-      Threads.start(
-          () -> {
-            for (var ids = takeUnsent(this); !ids.isEmpty(); ids = takeUnsent(this)) send(ids);
-          });
+      Threads.start(() -> {
+        for (var ids = takeUnsent(this); !ids.isEmpty(); ids = takeUnsent(this)) send(ids);
+      });
     }
 
     private void send(List<String> ids) {
@@ -202,7 +201,7 @@ final class LiveConnection {
       isSilent = false;
       try {
         if (line.startsWith("data: ")) handle(this, Json.parse(line.substring(6)));
-      } catch (JsonProcessingException error) {
+      } catch (JacksonException error) {
         onComplete();
       }
     }

@@ -1,11 +1,11 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.function.Function;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The results of a live query. Iteration blocks until a commit changes the result, and a slow loop

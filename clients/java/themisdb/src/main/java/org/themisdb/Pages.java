@@ -1,9 +1,9 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.regex.Pattern;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Fetches the pages of a query. A modifying query is sent immediately, because the caller may never
@@ -81,7 +81,7 @@ final class Pages {
       throw error;
     }
     isStarted = true;
-    id = last.path("has_more").asBoolean() ? last.path("cursor").asText() : null;
+    id = last.path("has_more").asBoolean() ? last.path("cursor").asString() : null;
     isPageWaiting = true;
   }
 

@@ -1,7 +1,7 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Immutable query options. Start from {@link #none()}; each method returns a modified copy. */
 public final class QueryOptions {

@@ -63,7 +63,7 @@ final class RetryPolicy {
    */
   static boolean isConflict(ThemisException error) {
     if (error.details().has("committed")) return false;
-    String sqlstate = error.details().path("sqlstate").asText();
+    String sqlstate = error.details().path("sqlstate").asString();
     return error.is(ErrorCode.WRITE_CONFLICT)
         || sqlstate.equals("40001")
         || sqlstate.equals("40P01");

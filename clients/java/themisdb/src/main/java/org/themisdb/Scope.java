@@ -1,8 +1,5 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -11,6 +8,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.StreamSupport;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The operations shared by clients and transactions. Entities are referenced by URN or {@code
@@ -178,7 +178,8 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
     for (JsonNode each : session.call(call).path("results")) {
       JsonNode error = each.path("error");
       if (error.isMissingNode()) found.add(Optional.of(Json.read(each.path("entity"), type)));
-      else if (error.path("code").asText().equals("ENTITY_NOT_FOUND")) found.add(Optional.empty());
+      else if (error.path("code").asString().equals("ENTITY_NOT_FOUND"))
+        found.add(Optional.empty());
       else throw ThemisException.of(error, 400, error);
     }
     return found;
@@ -310,7 +311,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
         options.body().put("start", start).put("max_depth", maxDepth).put("limit", 100_000);
     JsonNode response = session.call(Call.read("POST", "/graph/traverse").json(body));
     return StreamSupport.stream(response.path("nodes").spliterator(), false)
-        .map(JsonNode::asText)
+        .map(JsonNode::asString)
         .toList();
   }
 

@@ -1,6 +1,6 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A search hit. A higher score is a better match. For a full-text search, {@code highlights} has

@@ -1,8 +1,8 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
+import tools.jackson.databind.JsonNode;
 
 /**
  * One page of hits, with counts over all matches. Each facet lists its most frequent values first.

@@ -1,7 +1,7 @@
 package org.themisdb;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The points of one time series, with timestamps in milliseconds since the Unix epoch. {@code

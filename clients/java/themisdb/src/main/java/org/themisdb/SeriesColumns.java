@@ -1,7 +1,7 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Map;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The aggregates of a group of series. {@code times} has the start of each bucket in milliseconds

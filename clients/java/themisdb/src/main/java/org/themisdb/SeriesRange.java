@@ -1,8 +1,8 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Instant;
 import java.util.Map;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Selects time series by tags, and their points by time range. Start from {@link #all()}. */
 public final class SeriesRange {

@@ -1,8 +1,8 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The namespace and optional transaction of a call. If the database has several shards, {@code
@@ -37,7 +37,7 @@ record Session(
     // never used and expires.
     Call call = Call.write("POST", "/transaction/begin").json(options).repeatable();
     call.about(placement).opening("transaction");
-    return new Session(caller, namespace).call(call).path("id").asText();
+    return new Session(caller, namespace).call(call).path("id").asString();
   }
 
   /** Returns the value of {@code X-Themis-Transaction}, or null outside a transaction. */

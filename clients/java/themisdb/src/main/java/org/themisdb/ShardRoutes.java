@@ -1,6 +1,5 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -12,6 +11,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The client's cached copy of the shard map, which says which node leads each shard. An outdated
@@ -95,11 +95,11 @@ final class ShardRoutes {
   synchronized void keep(JsonNode response) {
     NavigableMap<Long, String> next = new TreeMap<>(Long::compareUnsigned);
     for (JsonNode range : response.path("ranges")) {
-      long first = Long.parseUnsignedLong(range.path("first").asText(), 16);
-      next.put(first, range.path("leader_url").textValue());
+      long first = Long.parseUnsignedLong(range.path("first").asString(), 16);
+      next.put(first, range.path("leader_url").stringValue(null));
     }
     leaders = next;
-    version = response.path("version").asText();
+    version = response.path("version").asString();
     source = null;
   }
 
@@ -144,16 +144,16 @@ final class ShardRoutes {
    * reference if the item can go to any shard.
    */
   String referenceOf(String namespace, JsonNode item) {
-    if (!item.isObject()) return item.textValue();
-    if (item.path("ref").isTextual()) return item.path("ref").textValue();
-    String collection = item.path("collection").asText();
+    if (!item.isObject()) return item.stringValue(null);
+    if (item.path("ref").isString()) return item.path("ref").stringValue(null);
+    String collection = item.path("collection").asString("");
     JsonNode entity = item.path("entity");
-    if (entity.path("_key").isTextual()) return collection + "/" + entity.path("_key").asText();
+    if (entity.path("_key").isString()) return collection + "/" + entity.path("_key").asString();
     if (whole.containsKey(namespace + "/" + collection)) return collection + "/any";
     String attribute = shardKeys.get(namespace + "/" + collection);
     if (attribute == null) return null;
     JsonNode value = entity.path(attribute);
-    boolean isValid = value.isTextual() || value.isIntegralNumber();
+    boolean isValid = value.isString() || value.isIntegralNumber();
     return isValid ? collection + "/" + prefixOf(value) : null;
   }
 
@@ -182,12 +182,12 @@ final class ShardRoutes {
 
   /** Whether the collection of a batch item is known to be spread over the shards by UUID. */
   boolean isSpreadByUuid(String namespace, JsonNode item) {
-    return byUuid.contains(namespace + "/" + item.path("collection").asText());
+    return byUuid.contains(namespace + "/" + item.path("collection").asString(""));
   }
 
   /** Returns the ring token of a shard key value, or null if there is only one shard. */
   String placementOfValue(JsonNode shardKey) {
-    if (!isSharded || !shardKey.isTextual()) return null;
+    if (!isSharded || !shardKey.isString()) return null;
     return tokenOfPrefix(prefixOf(shardKey));
   }
 
@@ -202,10 +202,10 @@ final class ShardRoutes {
   String placementOfQuery(String namespace, String query, JsonNode params) {
     String[] parts = parameters.getOrDefault(query, "").split("=", 2);
     JsonNode value = params.path(parts[0]);
-    if (!value.isTextual() && !value.isIntegralNumber()) return null;
+    if (!value.isString() && !value.isIntegralNumber()) return null;
     return parts.length == 1
         ? tokenOfPrefix(prefixOf(value))
-        : placementOf(namespace, parts[1] + "/" + value.asText());
+        : placementOf(namespace, parts[1] + "/" + value.asString());
   }
 
   /**
@@ -224,7 +224,7 @@ final class ShardRoutes {
   }
 
   private static String prefixOf(JsonNode value) {
-    return value.asText().replace("%", "%25").replace(":", "%3A");
+    return value.asString().replace("%", "%25").replace(":", "%3A");
   }
 
   private static String tokenOfPrefix(String prefix) {

@@ -1,9 +1,9 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The result of an SQL statement.
@@ -32,7 +32,7 @@ public record SqlResult(
   static SqlResult of(JsonNode response) {
     List<Column> columns = new ArrayList<>();
     for (JsonNode each : response.path("columns")) {
-      columns.add(new Column(each.path("name").asText(), each.path("type").asText()));
+      columns.add(new Column(each.path("name").asString(), each.path("type").asString()));
     }
     List<JsonNode> rows = new ArrayList<>();
     for (JsonNode values : response.path("rows")) {
@@ -45,6 +45,9 @@ public record SqlResult(
       rows.add(row);
     }
     return new SqlResult(
-        columns, rows, response.path("row_count").asLong(), response.path("command_tag").asText());
+        columns,
+        rows,
+        response.path("row_count").asLong(),
+        response.path("command_tag").asString());
   }
 }

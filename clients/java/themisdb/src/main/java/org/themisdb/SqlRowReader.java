@@ -1,17 +1,5 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationContext;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JavaType;
-import com.fasterxml.jackson.databind.JsonDeserializer;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.introspect.BeanPropertyDefinition;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.module.SimpleModule;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.io.IOException;
 import java.sql.Time;
 import java.sql.Timestamp;
 import java.time.DateTimeException;
@@ -24,13 +12,25 @@ import java.time.OffsetTime;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeFormatterBuilder;
 import java.time.temporal.TemporalAccessor;
-import java.util.ArrayList;
 import java.util.Date;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Function;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.DeserializationContext;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JavaType;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ValueDeserializer;
+import tools.jackson.databind.cfg.EnumFeature;
+import tools.jackson.databind.introspect.BeanPropertyDefinition;
+import tools.jackson.databind.introspect.ClassIntrospector;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.module.SimpleModule;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Converts SQL rows to a record or class. Each field gets the value of its column, or it fails. */
 final class SqlRowReader<T> {
@@ -56,7 +56,7 @@ final class SqlRowReader<T> {
                       new FromText<>(text -> OffsetTime.parse(text, TIME_WITH_OFFSET)))
                   .addDeserializer(Time.class, new FromText<>(SqlRowReader::timeOf)))
           .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
-          .enable(DeserializationFeature.FAIL_ON_NUMBERS_FOR_ENUMS)
+          .enable(EnumFeature.FAIL_ON_NUMBERS_FOR_ENUMS)
           .build();
 
   private final Class<T> type;
@@ -75,7 +75,7 @@ final class SqlRowReader<T> {
     columns.forEach((field, column) -> fields.set(field, row.get(column)));
     try {
       return mapper.treeToValue(fields, type);
-    } catch (JsonProcessingException error) {
+    } catch (JacksonException error) {
       throw mismatch(error.getMessage());
     }
   }
@@ -84,10 +84,12 @@ final class SqlRowReader<T> {
     Map<String, String> found = new HashMap<>();
     JavaType described = mapper.constructType(type);
     if (described.isContainerType()) return found;
-    List<String> names = new ArrayList<>();
-    row.fieldNames().forEachRemaining(names::add);
+    List<String> names = List.copyOf(row.propertyNames());
+    ClassIntrospector classes = mapper.deserializationConfig().classIntrospectorInstance();
     for (BeanPropertyDefinition property :
-        mapper.getDeserializationConfig().introspect(described).findProperties()) {
+        classes
+            .introspectForDeserialization(described, classes.introspectClassAnnotations(described))
+            .findProperties()) {
       if (property.couldDeserialize()) {
         found.put(property.getName(), columnOf(property.getName(), names));
       }
@@ -125,7 +127,7 @@ final class SqlRowReader<T> {
     return new Time(Time.valueOf(time).getTime() + time.getNano() / 1_000_000);
   }
 
-  private static final class FromText<V> extends JsonDeserializer<V> {
+  private static final class FromText<V> extends ValueDeserializer<V> {
     private final Function<String, V> parse;
 
     FromText(Function<String, V> parse) {
@@ -133,9 +135,9 @@ final class SqlRowReader<T> {
     }
 
     @Override
-    public V deserialize(JsonParser in, DeserializationContext context) throws IOException {
+    public V deserialize(JsonParser in, DeserializationContext context) {
       try {
-        return parse.apply(in.getText());
+        return parse.apply(in.getString());
       } catch (DateTimeException error) {
         return context.reportInputMismatch(this, "%s", error.getMessage());
       }

@@ -1,7 +1,5 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,6 +14,8 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.StreamSupport;
 import javax.net.ssl.SSLContext;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A thread-safe ThemisDB client. Share one instance across the application, and close it at
@@ -215,7 +215,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
 
   /**
    * Runs {@code calls} on a separate thread, as in {@code client.async(c -> c.get("users/ada"))}.
-   * Uses a virtual thread on Java 21 and newer. Cancelling the future cancels the call in flight.
+   * Uses a virtual thread. Cancelling the future cancels the call in flight.
    */
   public <R> CompletableFuture<R> async(Function<ThemisClient, R> calls) {
     return Threads.run(() -> calls.apply(this));
@@ -245,7 +245,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     String path = "/collections" + (ifNotExists ? "?if_not_exists=true" : "");
     Call call = Call.write("POST", path).json(body);
     session.call(ifNotExists ? call.repeatable() : call);
-    return collection(body.path("name").asText());
+    return collection(body.path("name").asString());
   }
 
   /**
@@ -291,7 +291,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
 
   private static String tokenOf(SqlResult result) {
     JsonNode token = result.rows().get(0).path("token");
-    if (token.isTextual()) return token.asText();
+    if (token.isString()) return token.asString();
     throw new ThemisException(ErrorCode.INVALID_FIELD, "no argument of tokenFor can be null");
   }
 
@@ -349,7 +349,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
   public List<String> collections() {
     JsonNode response = session.call(Call.read("GET", "/collections")).path("collections");
     return StreamSupport.stream(response.spliterator(), false)
-        .map(each -> each.path("name").asText())
+        .map(each -> each.path("name").asString())
         .sorted()
         .toList();
   }

@@ -1,10 +1,10 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** An error with a stable code. {@link ErrorCode} lists the codes and what they mean. */
 public final class ThemisException extends RuntimeException {
@@ -56,7 +56,7 @@ public final class ThemisException extends RuntimeException {
 
   /** Converts the error object of an RFC 9457 response or of a batch item. */
   static ThemisException of(JsonNode error, int status, JsonNode problem) {
-    String code = error.path("code").asText();
+    String code = error.path("code").asString();
     Optional<ErrorCode> known = ErrorCode.find(code);
     JsonNode position = error.path("position");
     boolean isRetryable = known.map(ErrorCode::isRetryable).orElse(false);
@@ -64,7 +64,7 @@ public final class ThemisException extends RuntimeException {
         code,
         known.map(ErrorCode::kind).orElseGet(() -> ErrorKind.ofStatus(status)),
         problem.path("retryable").asBoolean(isRetryable),
-        error.path("message").asText("status " + status),
+        error.path("message").asString("status " + status),
         error.path("details"),
         position.isObject()
             ? new TextPosition(

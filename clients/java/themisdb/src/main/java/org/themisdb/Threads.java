@@ -8,7 +8,7 @@ import java.util.function.Supplier;
 
 /** Runs background work and asynchronous calls. */
 final class Threads {
-  private static final ExecutorService executor = make();
+  private static final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
 
   private Threads() {}
 
@@ -34,19 +34,17 @@ final class Threads {
   static <R> CompletableFuture<R> run(Supplier<R> work) {
     CompletableFuture<R> result = new CompletableFuture<>();
     Future<?> thread =
-        executor.submit(
-            () -> {
-              try {
-                R value = work.get();
-                if (!result.complete(value)) discard(value);
-              } catch (Throwable error) {
-                result.completeExceptionally(error);
-              }
-            });
-    result.whenComplete(
-        (value, error) -> {
-          if (result.isCancelled()) thread.cancel(true);
+        executor.submit(() -> {
+          try {
+            R value = work.get();
+            if (!result.complete(value)) discard(value);
+          } catch (Throwable error) {
+            result.completeExceptionally(error);
+          }
         });
+    result.whenComplete((value, error) -> {
+      if (result.isCancelled()) thread.cancel(true);
+    });
     return result;
   }
 
@@ -54,21 +52,5 @@ final class Threads {
   private static void discard(Object value) {
     if (value instanceof Cursor<?> cursor) cursor.close();
     if (value instanceof Transaction transaction) transaction.close();
-  }
-
-  private static ExecutorService make() {
-    try {
-      Object virtual = Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
-      return (ExecutorService) virtual;
-    } catch (ReflectiveOperationException error) {
-      // Virtual threads need Java 21, so fall back to a pool. Its idle threads end after a
-      // minute and do not keep the program alive.
-      return Executors.newCachedThreadPool(
-          work -> {
-            Thread thread = new Thread(work, "themisdb");
-            thread.setDaemon(true);
-            return thread;
-          });
-    }
   }
 }

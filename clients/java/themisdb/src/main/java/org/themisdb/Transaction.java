@@ -75,7 +75,7 @@ public final class Transaction extends Scope implements AutoCloseable {
 
   private String end(Call call) {
     isOpen = false;
-    return session.call(call).path("state").asText();
+    return session.call(call).path("state").asString();
   }
 
   private static boolean isDefiniteOutcome(ThemisException error) {

@@ -1,6 +1,5 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
@@ -24,6 +23,7 @@ import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Sends requests over the frame protocol when possible, and otherwise over HTTP. */
 final class Transport {

@@ -1,14 +1,14 @@
 package org.themisdb;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 
 /** The identifiers and revision of a written or deleted entity. */
 public record WriteResult(String key, String id, String rev, String urn) {
   static WriteResult of(JsonNode response) {
     return new WriteResult(
-        response.path("_key").asText(),
-        response.path("_id").asText(),
-        response.path("_rev").asText(),
-        response.path("_urn").asText());
+        response.path("_key").asString(),
+        response.path("_id").asString(),
+        response.path("_rev").asString(),
+        response.path("_urn").asString());
   }
 }

@@ -93,11 +93,10 @@ class ClientTest {
   }
 
   private static WriteResult increment(ThemisClient client) {
-    return client.transaction(
-        tx -> {
-          int n = tx.get("c/counter").orElseThrow().path("n").asInt();
-          return tx.patch("c/counter", Map.of("n", n + 1));
-        });
+    return client.transaction(tx -> {
+      int n = tx.get("c/counter").orElseThrow().path("n").asInt();
+      return tx.patch("c/counter", Map.of("n", n + 1));
+    });
   }
 
   @Test
@@ -116,16 +115,15 @@ class ClientTest {
       Cursor<?> rows = client.query("FOR i IN 1..5000 RETURN i");
       rows.page();
       Thread thread =
-          new Thread(
-              () -> {
-                try (rows) {
-                  client.query("FOR i IN 1..5000 RETURN i").first();
-                  client.transaction(tx -> tx.query("RETURN 1").list());
+          new Thread(() -> {
+            try (rows) {
+              client.query("FOR i IN 1..5000 RETURN i").first();
+              client.transaction(tx -> tx.query("RETURN 1").list());
 
-                } catch (ThemisException error) {
-                  // The interrupt is expected to end the call with this exception.
-                }
-              });
+            } catch (ThemisException error) {
+              // The interrupt is expected to end the call with this exception.
+            }
+          });
       thread.start();
       LockSupport.parkNanos(n * 100_000L);
       thread.interrupt();
@@ -141,13 +139,12 @@ class ClientTest {
     var begun = new CompletableFuture<Void>();
     var cancelled = new CompletableFuture<Void>();
     CompletableFuture<Transaction> result =
-        client.async(
-            c -> {
-              Transaction transaction = c.begin();
-              begun.complete(null);
-              cancelled.join();
-              return transaction;
-            });
+        client.async(c -> {
+          Transaction transaction = c.begin();
+          begun.complete(null);
+          cancelled.join();
+          return transaction;
+        });
     begun.join();
     result.cancel(true);
     cancelled.complete(null);
@@ -242,7 +239,7 @@ class ClientTest {
             .mapToObj(n -> client.async(c -> c.query(query, Map.of("n", n)).list()))
             .toList();
     for (int n = 0; n < responses.size(); n++) {
-      assertEquals(Integer.toString(n).repeat(50000), responses.get(n).join().get(29).asText());
+      assertEquals(Integer.toString(n).repeat(50000), responses.get(n).join().get(29).asString());
     }
   }
 

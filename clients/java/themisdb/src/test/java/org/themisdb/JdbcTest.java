@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.math.BigDecimal;
@@ -39,6 +38,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
+import tools.jackson.databind.JsonNode;
 
 /** Compares {@code sql} with PostgreSQL's JDBC driver on the same server, outside of UTC. */
 @EnabledIfEnvironmentVariable(named = "THEMIS_URL", matches = ".+", disabledReason = "no server")
@@ -67,7 +67,7 @@ class JdbcTest {
   private String ours(String expression, Object value) {
     try {
       String query = "SELECT (" + expression + ")::text AS v";
-      return client.sql(query, new Object[] {value}).rows().get(0).get("v").textValue();
+      return client.sql(query, new Object[] {value}).rows().get(0).get("v").stringValue();
     } catch (ThemisException error) {
       return ERROR;
     }
@@ -257,7 +257,7 @@ class JdbcTest {
     for (Object each :
         List.of(time, time.toInstant(), time.toZonedDateTime(), Timestamp.from(time.toInstant()))) {
       JsonNode written = client.query("RETURN @t", Map.of("t", each)).first().orElseThrow();
-      assertEquals("2026-01-01T22:30:00.000001Z", written.textValue());
+      assertEquals("2026-01-01T22:30:00.000001Z", written.stringValue());
     }
   }
 }

@@ -1,14 +1,14 @@
 package org.themisdb.conformance;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The Java runner of {@code conformance/sdk}. Runs the cases in the given file, and prints one line
@@ -21,7 +21,7 @@ public final class Main {
     JsonMapper mapper = new JsonMapper();
     PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
     for (JsonNode each : mapper.readTree(Files.readString(Path.of(args[0])))) {
-      ObjectNode line = mapper.createObjectNode().put("id", each.path("id").asText());
+      ObjectNode line = mapper.createObjectNode().put("id", each.path("id").asString());
       ArrayNode results = line.putArray("results");
       Run run = new Run(each);
       for (JsonNode step : each.path("steps")) results.add(run.attempt(step));

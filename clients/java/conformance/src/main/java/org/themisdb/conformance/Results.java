@@ -1,9 +1,5 @@
 package org.themisdb.conformance;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.node.NullNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -13,6 +9,10 @@ import org.themisdb.SeriesPutResult;
 import org.themisdb.ThemisException;
 import org.themisdb.Urn;
 import org.themisdb.WriteResult;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.NullNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Converts client results to the JSON format that all runners print. */
 final class Results {

@@ -1,6 +1,5 @@
 package org.themisdb.conformance;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -28,6 +27,7 @@ import org.themisdb.ThemisException;
 import org.themisdb.Transaction;
 import org.themisdb.Urn;
 import org.themisdb.WriteOptions;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The state of one test case: its client, its open transactions, and the results that later steps
@@ -60,20 +60,28 @@ final class Run implements AutoCloseable {
     ThemisClient.Builder builder =
         ThemisClient.builder()
             .endpoints(
-                source.path("endpoints").valueStream().map(JsonNode::asText).toArray(String[]::new))
-            .namespace(source.path("namespace").asText());
+                source
+                    .path("endpoints")
+                    .valueStream()
+                    .map(JsonNode::asString)
+                    .toArray(String[]::new))
+            .namespace(source.path("namespace").asString());
     JsonNode options = source.path("client");
     ifGiven(options, "attempts_max", value -> builder.attemptsMax(value.asInt()));
-    ifGiven(options, "consistency", value -> builder.consistency(value.asText()));
-    ifGiven(options, "token", value -> builder.token(value::asText));
-    ifGiven(options, "renewed_token", value -> builder.renewToken(value::asText));
-    builder.protocol(Protocol.valueOf(options.path("protocol").asText().toUpperCase(Locale.ROOT)));
+    ifGiven(options, "consistency", value -> builder.consistency(value.asString()));
+    ifGiven(options, "token", value -> builder.token(value::asString));
+    ifGiven(options, "renewed_token", value -> builder.renewToken(value::asString));
+    builder.protocol(
+        Protocol.valueOf(options.path("protocol").asString().toUpperCase(Locale.ROOT)));
     ifGiven(options, "session", value -> builder.session());
     ifGiven(options, "spread_reads", value -> builder.spreadReads(value.asBoolean()));
-    ifGiven(options, "operator", value -> builder.operator(Path.of(value.path("folder").asText())));
-    ifGiven(options, "certs", value -> builder.certs(Path.of(value.asText())));
     ifGiven(
-        options, "user", value -> builder.login(value.asText(), options.path("password").asText()));
+        options, "operator", value -> builder.operator(Path.of(value.path("folder").asString())));
+    ifGiven(options, "certs", value -> builder.certs(Path.of(value.asString())));
+    ifGiven(
+        options,
+        "user",
+        value -> builder.login(value.asString(), options.path("password").asString()));
     client = builder.build();
   }
 
@@ -87,7 +95,7 @@ final class Run implements AutoCloseable {
    */
   JsonNode attempt(JsonNode step) {
     try {
-      Transaction transaction = open.get(step.path("in").asText());
+      Transaction transaction = open.get(step.path("in").asString());
       return run(step, transaction == null ? client : transaction);
     } catch (ThemisException error) {
       return Results.error(error);
@@ -98,7 +106,7 @@ final class Run implements AutoCloseable {
 
   private JsonNode run(JsonNode step, Scope scope) {
     JsonNode result = Results.json(invoke(new Step(step, this::value), scope));
-    if (step.has("save")) saved.put(step.path("save").asText(), result);
+    if (step.has("save")) saved.put(step.path("save").asString(), result);
     return result;
   }
 
@@ -143,15 +151,15 @@ final class Run implements AutoCloseable {
    * cannot express.
    */
   private Object value(JsonNode node) {
-    if (node.isTextual() && node.asText().startsWith("$")) {
-      String[] path = node.asText().substring(1).split("\\.");
+    if (node.isString() && node.asString().startsWith("$")) {
+      String[] path = node.asString().substring(1).split("\\.");
       JsonNode at = saved.get(path[0]);
       for (int i = 1; i < path.length; i++) {
         at = at.isArray() ? at.path(Integer.parseInt(path[i])) : at.path(path[i]);
       }
       return at;
     }
-    if (node.has("$value")) return inexpressible.get(node.path("$value").asText());
+    if (node.has("$value")) return inexpressible.get(node.path("$value").asString());
     if (node.isArray()) {
       return StreamSupport.stream(node.spliterator(), false).map(this::value).toList();
     }
@@ -187,7 +195,7 @@ final class Run implements AutoCloseable {
       case "has_namespace" -> client.namespaces().contains(step.text("key"));
       case "info" -> client.collection(step.text("collection")).info().path("type");
       case "token_for" ->
-          client.sql(step.text("query"), tokenFor(step)).rows().get(0).elements().next();
+          client.sql(step.text("query"), tokenFor(step)).rows().get(0).iterator().next();
       case "colocate" -> {
         client.colocate();
         yield null;
@@ -327,10 +335,10 @@ final class Run implements AutoCloseable {
       case "insert" -> collection.insert(step.value("document"), conditions(step));
       case "batch_put" -> collection.batchPut((List<?>) step.value("documents"), conditions(step));
       case "import" ->
-          collection.importLines(step.text("lines"), step.node("on_duplicate").asText("error"));
+          collection.importLines(step.text("lines"), step.node("on_duplicate").asString("error"));
       case "count" -> collection.count();
       case "create_index" -> collection.createIndex(step.value("spec"));
-      case "indexes" -> collection.indexes().findValuesAsText("name");
+      case "indexes" -> collection.indexes().findValuesAsString("name");
       case "drop_index" -> {
         collection.dropIndex(step.text("index"));
         yield null;
@@ -403,8 +411,8 @@ final class Run implements AutoCloseable {
   private static GraphOptions graph(Step step) {
     JsonNode place = step.node("place");
     GraphOptions options = GraphOptions.none();
-    if (place.has("direction")) options = options.direction(place.path("direction").asText());
-    if (place.has("edge_type")) options = options.edgeType(place.path("edge_type").asText());
+    if (place.has("direction")) options = options.direction(place.path("direction").asString());
+    if (place.has("edge_type")) options = options.edgeType(place.path("edge_type").asString());
     return options;
   }
 
@@ -426,12 +434,12 @@ final class Run implements AutoCloseable {
       Object value = value(name);
       return value == null
           ? null
-          : value instanceof JsonNode node ? node.asText() : value.toString();
+          : value instanceof JsonNode node ? node.asString() : value.toString();
     }
 
     List<String> texts(String name) {
       List<String> out = new ArrayList<>();
-      for (Object each : (List<?>) value(name)) out.add(((JsonNode) each).asText());
+      for (Object each : (List<?>) value(name)) out.add(((JsonNode) each).asString());
       return out;
     }
 

@@ -44,12 +44,11 @@ public final class Main {
   public static void main(String[] names) {
     String url = System.getenv().getOrDefault("THEMIS_URL", "http://127.0.0.1:8080");
     try (ThemisClient client = ThemisClient.connect(url)) {
-      examples.forEach(
-          (name, example) -> {
-            if (names.length > 0 && !List.of(names).contains(name)) return;
-            System.out.println("# " + name);
-            example.accept(client.namespace("example_" + UUID.randomUUID()));
-          });
+      examples.forEach((name, example) -> {
+        if (names.length > 0 && !List.of(names).contains(name)) return;
+        System.out.println("# " + name);
+        example.accept(client.namespace("example_" + UUID.randomUUID()));
+      });
     }
   }
 }

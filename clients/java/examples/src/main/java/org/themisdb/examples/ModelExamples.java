@@ -30,7 +30,7 @@ final class ModelExamples {
     words.put("cat", Map.of("embedding", List.of(1, 0.1)));
     words.put("car", Map.of("embedding", List.of(0.1, 1)));
     for (var hit : client.vectorSearch(new double[] {1, 0}, 1)) {
-      System.out.println(hit.entity().path("_key").asText());
+      System.out.println(hit.entity().path("_key").asString());
     }
   }
 
@@ -40,7 +40,7 @@ final class ModelExamples {
     notes.put("roof", Map.of("text", "Solar panels on a flat roof"));
     notes.put("sea", Map.of("text", "Wind over the sea, solar on land"));
     for (var hit : client.search("solar \"flat roof\"")) {
-      System.out.println(hit.entity().path("_key").asText());
+      System.out.println(hit.entity().path("_key").asString());
     }
   }
 
@@ -50,7 +50,7 @@ final class ModelExamples {
     pets.put("tom", Map.of("text", "a red cat", "embedding", List.of(1, 0.1)));
     pets.put("rex", Map.of("text", "a dog", "embedding", List.of(1, 0.2)));
     var best = client.hybridSearch("cat", new double[] {1, 0}, 10).get(0);
-    System.out.println(best.entity().path("_key").asText());
+    System.out.println(best.entity().path("_key").asString());
   }
 
   private static org.themisdb.ThemisCollection<?> vectorCollection(

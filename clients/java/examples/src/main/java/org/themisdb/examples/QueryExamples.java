@@ -1,12 +1,12 @@
 package org.themisdb.examples;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 import org.themisdb.Cursor;
 import org.themisdb.QueryOptions;
 import org.themisdb.ThemisClient;
 import org.themisdb.WriteResult;
+import tools.jackson.databind.JsonNode;
 
 /** AQL: bind parameters, paging, grouping, modifications and time travel. */
 final class QueryExamples {
@@ -44,7 +44,8 @@ final class QueryExamples {
         FOR u IN users
           COLLECT city = u.city AGGREGATE people = COUNT(1)
           SORT city
-          RETURN CONCAT(city, " ", people)""";
+          RETURN CONCAT(city, " ", people)\
+        """;
     client.query(text).as(String.class).forEach(System.out::println);
   }
 
@@ -53,7 +54,8 @@ final class QueryExamples {
     String text =
         """
         UPSERT { _key: @page } INSERT { _key: @page, count: 1 } UPDATE { count: OLD.count + 1 }
-          IN visits RETURN NEW.count""";
+          IN visits RETURN NEW.count\
+        """;
     for (int i = 0; i < 3; i++) {
       System.out.println(client.query(text, Map.of("page", "home")).first().orElseThrow());
     }

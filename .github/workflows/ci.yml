@@ -29,12 +29,9 @@ jobs:
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v5
         with: { node-version: 26, cache: npm }
-      - uses: actions/setup-java@v5
-        with: { distribution: temurin, java-version: 17, cache: maven }
-      - uses: actions/setup-python@v6
-        with: { python-version: '3.11' }
+      - uses: ./.github/actions/toolchains
       - uses: actions/setup-go@v6
-        with: { go-version: stable, cache: false }
+        with: { go-version: '1.27', cache: false }
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo env "PATH=$PATH" bash scripts/install-test-servers.sh
       - run: bash .ci/run ${{ inputs.options || format('--base {0}', github.event.pull_request.base.sha || github.event.before) }}

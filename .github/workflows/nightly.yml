@@ -36,6 +36,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 26, cache: npm }
+      - uses: mamba-org/setup-micromamba@v2
+        with: { environment-name: gcc, create-args: gcc=16 }
+      - run: echo "$MAMBA_ROOT_PREFIX/envs/gcc/bin" >>"$GITHUB_PATH"
       - run: sudo bash scripts/install-test-servers.sh
       - run: npm ci
       - run: npm run build
@@ -72,7 +75,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 26, cache: npm }
-      - uses: actions/setup-java@v5
-        with: { distribution: temurin, java-version: 17, cache: maven }
+      - uses: ./.github/actions/toolchains
       - run: npm ci
       - run: npm run release

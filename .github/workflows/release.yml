@@ -21,8 +21,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 26 }
-      - uses: actions/setup-java@v5
-        with: { distribution: temurin, java-version: 17 }
+      - uses: ./.github/actions/toolchains
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
       - run: npm ci
@@ -42,6 +41,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 26 }
+      - uses: ./.github/actions/toolchains
       - run: npm ci
       - if: matrix.target == 'npm'
         env:
@@ -63,7 +63,7 @@ jobs:
         uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
           server-id: central
           server-username: MAVEN_USERNAME
           server-password: MAVEN_PASSWORD

@@ -93,8 +93,8 @@ const overHttp: readonly Language[] = [
     folder: 'clients/python',
     needs: [
       [
-        ['python3', '-c', 'import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 10))'],
-        'Python 3.10 or newer with venv',
+        ['python3', '-c', 'import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 15))'],
+        'Python 3.15 or newer with venv',
       ],
     ],
     checks: [
@@ -108,8 +108,8 @@ const overHttp: readonly Language[] = [
     name: 'java',
     folder: 'clients/java',
     needs: [
-      [['javac', '--release', '17', '--version'], 'a JDK of version 17 or newer'],
-      [['mvn', '--version'], 'Maven'],
+      [['javac', '--release', '25', '--version'], 'a JDK of version 25 or newer'],
+      [['mvn', '--version'], 'Maven 3.10 or newer'],
     ],
     checks: [
       ['mvn', '--batch-mode', '--quiet', 'install'],
@@ -132,7 +132,7 @@ const overHttp: readonly Language[] = [
   {
     name: 'rust',
     folder: 'clients/rust',
-    needs: [[['cargo', '--version'], 'Rust 1.85 or newer']],
+    needs: [[['cargo', '--version'], 'Rust 1.100 or newer']],
     checks: [['sh', 'tools/check.sh']],
     examples: ['target/debug/themisdb-examples'],
     runner: ['target/debug/themisdb-conformance'],

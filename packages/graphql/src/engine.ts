@@ -1,6 +1,7 @@
 import {
   getVariableValues,
   GraphQLError,
+  MaxFragmentReuseRule,
   OverlappingFieldsCanBeMergedRule,
   specifiedRules,
   typeFromAST,
@@ -41,8 +42,13 @@ export type Root = { readonly alias: string } & (
   | { readonly describe: () => Iterable<string> }
 );
 
-/** The library compares all pairs of fields that have the same name. `Document` checks them in one pass instead. */
-const rules = specifiedRules.filter((rule) => rule !== OverlappingFieldsCanBeMergedRule);
+/**
+ * The library compares all pairs of fields that have the same name, which `Document` checks in one pass instead. The reuse of
+ * fragments counts towards our own limits.
+ */
+const rules = specifiedRules.filter(
+  (rule) => rule !== OverlappingFieldsCanBeMergedRule && rule !== MaxFragmentReuseRule,
+);
 
 /** Compiles GraphQL requests. It caches their documents, and the schema of each view of the catalog. */
 export class GraphqlEngine {

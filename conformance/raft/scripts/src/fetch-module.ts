@@ -18,7 +18,7 @@ export function fetchRaftModule(): FetchResult {
   if (!hasGo()) return { ok: false, reason: 'the go command is not installed' };
   const scratch = mkdtempSync(join(tmpdir(), 'raft-scripts-'));
   try {
-    writeFileSync(join(scratch, 'go.mod'), 'module scratch\n\ngo 1.22\n');
+    writeFileSync(join(scratch, 'go.mod'), 'module scratch\n\ngo 1.27\n');
     const output = execFileSync('go', ['mod', 'download', '-json', `${MODULE}@${VERSION}`], {
       cwd: scratch,
       encoding: 'utf8',

@@ -17,19 +17,19 @@
 static volatile unsigned char *control;
 static unsigned seed = 1;
 
-__attribute__((constructor)) static void begin(void) {
+[[gnu::constructor]] static void begin() {
   const char *path = getenv("FAULT_SHIM_CONTROL");
-  if (path == NULL) return;
+  if (path == nullptr) return;
   int file = open(path, O_RDONLY | O_CLOEXEC);
   if (file < 0) return;
-  void *bytes = mmap(NULL, 4096, PROT_READ, MAP_SHARED, file, 0);
+  void *bytes = mmap(nullptr, 4096, PROT_READ, MAP_SHARED, file, 0);
   if (bytes != MAP_FAILED) control = bytes;
   close(file);
 }
 
 // Returns the fault to inject into this call, or 0 if the call should run normally.
 static int wanted(int which, int file) {
-  if (control == NULL || control[which] == 0) return 0;
+  if (control == nullptr || control[which] == 0) return 0;
   struct stat facts;
   if (fstat(file, &facts) != 0 || !S_ISREG(facts.st_mode)) return 0;
   seed = seed * 1103515245u + 12345u;

@@ -16,7 +16,7 @@ function source(name: string): string {
 function build(name: string, parameters: readonly string[]): string {
   const path = join(root, 'dist', name);
   mkdirSync(join(root, 'dist'), { recursive: true });
-  execFileSync('cc', ['-O2', '-o', path, ...parameters], {
+  execFileSync('cc', ['-std=c23', '-O2', '-o', path, ...parameters], {
     stdio: ['ignore', 'ignore', 'inherit'],
   });
   return path;
@@ -37,5 +37,5 @@ export function hasProgram(name: string): boolean {
 
 export function reasonNoCompiler(): string | undefined {
   if (process.platform !== 'linux') return 'needs Linux';
-  return hasProgram('cc') ? undefined : 'needs a C compiler (Debian package gcc)';
+  return hasProgram('cc') ? undefined : 'needs GCC 16 as cc';
 }

@@ -16,13 +16,11 @@ wanted=(
   'softhsm2-util softhsm2 a root key in an HSM'
   'jq jq the tests of the how-to pages'
   'pkcs11-tool opensc signing with that key'
-  'cc gcc the shim for disk faults'
   'mkfs.ext4 e2fsprogs power cuts on a disk image'
   'ip iproute2 network namespaces'
   'chromium chromium the web console in a browser'
   'chromium-headless-shell chromium-headless-shell the same with less processor time'
-  'javac default-jdk-headless the Java client'
-  'mvn maven the Java client'
+  'javac default-jdk-headless the test of the JDBC driver'
   '/usr/share/java/postgresql.jar libpostgresql-jdbc-java the JDBC driver as a client of SQL'
   '/usr/share/doc/ruby-activerecord ruby-activerecord Rails as a client of SQL'
   '/usr/share/doc/ruby-pg ruby-pg its driver'
@@ -54,8 +52,8 @@ from_conda /opt/themisdb-seaweedfs weed seaweedfs
 from_conda /opt/themisdb-helm helm kubernetes-helm
 from_conda /opt/themisdb-grpc grpcurl buf grpcurl grpcio-tools
 # The Python clients of SQL.
-from_conda /opt/themisdb-sql-clients alembic 'psycopg=3' 'sqlalchemy=2.0' 'pandas=2' asyncpg alembic
-from_conda /opt/themisdb-django django-admin 'django=5.2' 'psycopg=3'
+from_conda /opt/themisdb-sql-clients alembic 'psycopg=3' 'sqlalchemy=2.1' 'pandas=3' asyncpg alembic
+from_conda /opt/themisdb-django django-admin 'django=6.0' 'psycopg=3'
 # These programs write and read the files in the tests of Parquet and Arrow.
 arrow=/opt/themisdb-arrow
 if [ -e "$arrow/installed" ] || { python3 -m venv "$arrow" && timeout 300 "$arrow/bin/pip" install pyarrow duckdb polars && touch "$arrow/installed"; } >/dev/null 2>&1; then

@@ -14,6 +14,7 @@ cp "$here/node-postgres-harness.cjs" node_modules/pg/test/suite.js
 cp "$here/postgres-js-harness.mjs" postgres/tests/test.js
 echo "export { exec } from './test.js'" >postgres/tests/bootstrap.js
 
-python3 -m venv python
+# This psycopg has no build for Python 3.15.
+"python$(<"$here/../.python-version")" -m venv python
 python/bin/pip install --quiet --no-compile 'psycopg[binary]==3.3.4' 'pytest<9' pytest-timeout anyio tzdata
 touch installed

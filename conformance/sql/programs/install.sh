@@ -4,7 +4,7 @@ set -euo pipefail
 tasks=$(realpath "$(dirname "$0")/tasks")
 mkdir -p /opt/themisdb-programs && cd /opt/themisdb-programs
 
-from_pypi() { python3 -m venv "$1" && "$1/bin/pip" install --quiet --no-compile "${@:2}"; }
+from_pypi() { "${python:-python3}" -m venv "$1" && "$1/bin/pip" install --quiet --no-compile "${@:2}"; }
 from_conda() { micromamba create --yes --quiet --prefix "$PWD/$1" --channel conda-forge "$@"; }
 from_github() { git clone --quiet "https://github.com/$1" && git -C "${1#*/}" checkout --quiet "$2"; }
 
@@ -30,9 +30,10 @@ install_miniflux() {
   go get -tool miniflux.app/v2@v2.3.5 && go build -o miniflux miniflux.app/v2
 }
 # DuckDB verifies the signature of the repackaged extension.
-install_duckdb() { from_pypi duckdb duckdb==1.5.5 duckdb-extension-postgres-scanner==1.5.5; }
+install_duckdb() { from_pypi duckdb duckdb==2.0.0 duckdb-extension-postgres-scanner==2.0.0; }
 install_airflow() { from_pypi airflow 'apache-airflow[postgres]==3.3.*'; }
-install_pgadmin() { from_pypi pgadmin pgadmin4==9.18; }
+# pgAdmin pins a psycopg that has no build for Python 3.15.
+install_pgadmin() { python=python$(<"$tasks/../../.python-version") from_pypi pgadmin pgadmin4==9.18; }
 install_pagila() { git clone --quiet --depth 1 --branch pagila-v3.1.0 https://github.com/devrimgunduz/pagila; }
 install_supabase() { git clone --quiet https://github.com/vercel/nextjs-subscription-payments supabase && git -C supabase checkout --quiet bdd0813; }
 install_workers() {

@@ -14,5 +14,5 @@ db.execute("CREATE TABLE pg.items (id int PRIMARY KEY, price decimal(8, 2), tags
 db.execute("INSERT INTO pg.items SELECT range, range / 4, ['a'] FROM range(100)")
 db.execute("UPDATE pg.items SET price = price * 2 WHERE id % 2 = 0")
 db.execute("DELETE FROM pg.items WHERE id % 3 = 0")
-db.execute("CALL pg_clear_cache()")
+db.execute("CALL postgres_clear_cache()")
 print(db.sql("SELECT count(*), sum(price), min(tags) FROM pg.items WHERE id > 9").fetchall())

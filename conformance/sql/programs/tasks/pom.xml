@@ -7,12 +7,12 @@
     <dependency>
       <groupId>org.flywaydb</groupId>
       <artifactId>flyway-database-postgresql</artifactId>
-      <version>11.14.0</version>
+      <version>13.13.0</version>
     </dependency>
     <dependency>
       <groupId>org.hibernate.orm</groupId>
       <artifactId>hibernate-core</artifactId>
-      <version>7.1.0.Final</version>
+      <version>7.4.17.Final</version>
     </dependency>
     <dependency>
       <groupId>org.liquibase</groupId>
@@ -22,7 +22,7 @@
     <dependency>
       <groupId>org.postgresql</groupId>
       <artifactId>postgresql</artifactId>
-      <version>42.7.8</version>
+      <version>42.7.15</version>
     </dependency>
   </dependencies>
 </project>

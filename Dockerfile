@@ -10,6 +10,9 @@ COPY . .
 RUN npm run pack -- --out /package
 
 FROM $BASE
+RUN apt-get update \
+ && apt-get install --yes --no-install-recommends libatomic1 \
+ && rm -rf /var/lib/apt/lists/*
 WORKDIR /themisdb
 RUN --mount=type=bind,from=build,source=/package,target=/package \
     npm install --no-audit --no-fund --ignore-scripts /package/themisdb-[0-9]*.tgz \

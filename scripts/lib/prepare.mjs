@@ -15,7 +15,7 @@ const buildStamp = join(root, 'node_modules/.themis-built');
 export function checkNode() {
   const [major, minor] = process.versions.node.split('.').map(Number);
   if (major > 20 || (major === 20 && minor >= 19)) return;
-  console.error(`ThemisDB needs Node 20.19 or newer, best 24; this is ${process.version}.`);
+  console.error(`ThemisDB needs Node 20.19 or newer, best 26; this is ${process.version}.`);
   process.exit(1);
 }
 

@@ -1,4 +1,4 @@
-// Hand-written types of rocksdb-native 3.21.2, which ships none. Members that start with an
+// Hand-written types of rocksdb-native 3.18.1, which ships none. Members that start with an
 // underscore are private to it; `binding.ts` explains which ones we depend on and why.
 declare module 'rocksdb-native' {
   interface NativeOptions {

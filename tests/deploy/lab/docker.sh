@@ -2,7 +2,7 @@
 # Starts Docker on the lab's machine, and creates stand-ins for the images that a registry would provide.
 set -euo pipefail
 
-# The machine has no network.
+# The machine has no network, so the Dockerfile's apt-get must find everything installed.
 rm -f /etc/apt/sources.list /etc/apt/sources.list.d/* /etc/resolv.conf /etc/hosts /etc/containerd/config.toml
 echo 'nameserver 10.77.0.1' >/etc/resolv.conf
 printf '127.0.0.1 localhost\n10.77.0.1 lab\n' >/etc/hosts

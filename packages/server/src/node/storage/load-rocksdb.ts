@@ -2,6 +2,7 @@ import type * as RocksDB from '@themisdb/kv-rocksdb';
 import { themisError } from '@themisdb/protocol';
 
 const remedies: readonly (readonly [RegExp, string])[] = [
+  [/libatomic/, 'Install libatomic (the package libatomic1 on Debian and Ubuntu).'],
   [
     /GLIBC|CXXABI|musl|ld-linux|Error relocating|libstdc/,
     'It needs glibc 2.34 and the libstdc++ of GCC 12, as in Debian 12 or Ubuntu 22.04; Alpine, RHEL 9 and Debian 11 lack them.',

@@ -51,7 +51,7 @@ const assumedTables = {
   'expire-data': 'CREATE TABLE sessions (last_seen timestamptz)',
   'cache-results': 'CREATE TABLE films (year int)',
   'validate-documents': undefined,
-  'shard-keys': 'CREATE TABLE invoices (tenant text, id int, PRIMARY KEY (tenant, id))',
+  'shard-keys': undefined,
   transactions: undefined,
 };
 

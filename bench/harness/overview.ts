@@ -135,7 +135,7 @@ const topics: readonly Topic[] = [
   },
   {
     title: 'SQL in a cluster',
-    text: 'Connections are spread evenly. The pages are Gitea’s, on a tenth of the rows. A capacity is **computed**: the CPU time of a lone node over that of the busiest one. After only 10 s of warm-up, times vary threefold between runs. The tables are [whole](how-to/whole-tables.md), except where they are divided over eight shards. PostgreSQL has two synchronous standbys, which also serve reads.\n\n![The computed capacity of clusters](images/cluster-sql.svg)',
+    text: 'Connections are spread evenly. The pages are Gitea’s, on a tenth of the rows. A capacity is **computed**: the CPU time of a lone node over that of the busiest one. All nodes share two cores and get 10 s of warm-up for each kind of request, so times vary up to threefold between runs. The tables are [whole](how-to/whole-tables.md), unless they are divided or have shard keys (*keyed*). PostgreSQL has two synchronous standbys, which also serve reads.\n\nPages gain from more nodes, but short transactions do not yet, even with shard keys. Every replica applies every commit, and a transaction on a follower exchanges messages with the leader for nearly each statement.\n\n![The computed capacity of clusters](images/cluster-sql.svg)',
     cases: [
       ...['lookup', 'page with joins', 'ORM request', 'new order', 'function with ten updates'].map(
         (name): Case => [

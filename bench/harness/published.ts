@@ -398,7 +398,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'SQL in a cluster',
-    text: 'Connections are spread evenly over the nodes. `3x8` means three nodes and eight shards, with whole tables unless it says otherwise. A capacity is computed from the CPU time of the busiest node. That of transactions is a geometric mean of four.',
+    text: 'Connections are spread evenly over the nodes. `3x8` means three nodes and eight shards, with whole tables unless it says otherwise. A capacity is computed from the CPU time of the busiest node. That of transactions is a geometric mean of four, or with shard keys (`keyed`) of the three of TPC-C.',
     workloads: {
       'cluster-sql': {
         'lookup on 3x1: round trips, worst node': { value: 1 },
@@ -412,6 +412,28 @@ export const published: readonly Section[] = [
         'pages on 3x1: computed capacity over one node': { value: 2.7 },
         'transactions on 3x1: computed capacity over one node': { value: 1.7 },
         'lookup on 3x1: CPU time of all nodes over one node': { value: 2 },
+        'pages on 9x10: computed capacity over one node': { value: 6.5 },
+        'transactions on 9x10-keyed: computed capacity over one node': { value: 6 },
+        'pages on 3x1: capacity of the event loops over one node': {},
+        'transactions on 3x1: capacity of the event loops over one node': {},
+        'pages on 9x10: capacity of the event loops over one node': {},
+        'transactions on 9x10-keyed: capacity of the event loops over one node': {},
+      },
+    },
+  },
+  {
+    title: 'Rewriting a table',
+    text: 'A table of a million rows is rewritten on one or three nodes, while one client updates a row every 5 ms.',
+    workloads: {
+      'online-rewrite': {
+        'a new type on 1: longest write': { value: 1000 },
+        'a shard key on 1: longest write': { value: 1000 },
+        'encryption on 1: longest write': { value: 1000 },
+        'a new type on 3: longest write': { value: 1000 },
+        'a new type on 1: duration': {},
+        'a shard key on 1: duration': {},
+        'encryption on 1: duration': {},
+        'a new type on 3: duration': {},
       },
     },
   },

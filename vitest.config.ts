@@ -89,7 +89,10 @@ export default defineConfig({
     },
     execArgv: [
       // The production server uses this flag too, because a database evaluates untrusted input.
-      '--disallow-code-generation-from-strings',
+      // Node.js 20.19 needs `eval` to find the exports of CommonJS libraries, which the server has bundled.
+      ...(process.versions.node.startsWith('20.19.')
+        ? []
+        : ['--disallow-code-generation-from-strings']),
       // A larger young generation saves about a fifth of a simulation's time.
       '--min-semi-space-size=32',
       '--max-semi-space-size=64',

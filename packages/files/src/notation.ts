@@ -189,23 +189,25 @@ export interface Decisions {
 }
 
 /**
- * @param layout Semicolons are what spreadsheets write where the decimal mark is a comma. A workbook may come from there too.
- * @throws INVALID_FIELD if a column is ambiguous or mixes notations.
+ * What separates the values of a file. Commas, in CSV or JSON, are written where the decimal mark is a point, and semicolons where it is
+ * a comma. Any `other` delimiter, or none in a file of one column, is the same in all countries, and so is a workbook.
  */
+export type Layout = 'commas' | 'semicolons' | 'workbook' | 'other';
+
+/** @throws INVALID_FIELD if a column is ambiguous or mixes notations. */
 export function decideNotations(
   columns: readonly ColumnSurvey[],
   answers: Answers,
-  layout?: 'semicolons' | 'workbook',
+  layout: Layout,
 ): Decisions {
-  const suggestsComma = layout !== undefined;
   const dates = columns.filter((column) => holdsDates(column, answers));
   const hasDottedDates = dates.some(({ orders }) => orders.has('.'));
-  const numeric = columns.filter((column) => holdsNumbers(column, answers, suggestsComma));
+  const suggestsPoint = layout === 'commas' && !hasDottedDates;
+  const numeric = columns.filter((column) => holdsNumbers(column, answers, layout, suggestsPoint));
   const hasDecimalCommas =
     layout === 'semicolons' || hasDottedDates || numeric.some((each) => each.hasDecimalComma);
   const numbers = numeric.filter((column) => hasDecimalCommas || !holdsLists(column, answers));
   const provenMarks = new Set(numbers.map(({ marks }) => marks.proven));
-  const isContinental = suggestsComma || hasDottedDates;
   const conversions = new Map<ColumnSurvey, Conversion>();
   const notes: string[] = [];
   for (const column of dates) {
@@ -221,7 +223,7 @@ export function decideNotations(
     notes.push(`column ${column.name}: dates are read as ${names}${years}`);
   }
   for (const column of numbers) {
-    const mark = markOf(column, provenMarks, isContinental, answers);
+    const mark = markOf(column, provenMarks, suggestsPoint, answers);
     const isPlain = mark === 'point' && !column.hasLocalNumbers;
     if (!isPlain) conversions.set(column, (cell) => readNumber(cell.trim(), mark));
     if (!isPlain || (answers.decimal === 'comma' && column.marks.proven === 'point'))
@@ -249,16 +251,22 @@ function holdsDates(column: ColumnSurvey, { dateOrder }: Answers): boolean {
   return column.kind === 'date' || (column.dates === column.cells && isCertain);
 }
 
-function holdsNumbers(column: ColumnSurvey, { decimal }: Answers, suggestsComma: boolean): boolean {
+function holdsNumbers(
+  column: ColumnSurvey,
+  { decimal }: Answers,
+  layout: Layout,
+  suggestsPoint: boolean,
+): boolean {
   const { kind, numbers, cells, hasLocalNumbers, looksLikeCodes, areCodes } = column;
   if (kind === 'number' || kind === 'integer') return true;
   if (hasLocalNumbers && areCodes) return false;
-  const mayBeCodes = column.mayBeTelephones || (looksLikeCodes && !suggestsComma);
+  // In a document, 1.234 would become a fraction even if the rest of its column is text.
+  if (kind === 'document' && column.hasAmbiguousPoint && (!suggestsPoint || decimal === 'comma'))
+    return true;
+  const mayGroupDigits = layout === 'semicolons' || layout === 'workbook';
+  const mayBeCodes = column.mayBeTelephones || (looksLikeCodes && !mayGroupDigits);
   if (hasLocalNumbers && mayBeCodes && decimal === undefined) return false;
-  if (kind === 'new') return numbers === cells;
-  // In a document, 1.234 becomes a number even if most of its column is text.
-  const mayBeMisread = column.hasAmbiguousPoint && (suggestsComma || decimal === 'comma');
-  return mayBeMisread || 2 * numbers >= cells;
+  return kind === 'new' ? numbers === cells : 2 * numbers >= cells;
 }
 
 /** For a file in which nothing else shows a decimal comma. */
@@ -299,18 +307,18 @@ function orderOf(
 function markOf(
   column: ColumnSurvey,
   proven: ReadonlySet<DecimalMark | undefined>,
-  isContinental: boolean,
+  suggestsPoint: boolean,
   { decimal }: Answers,
 ): DecimalMark {
   const { left, doubt, conflict } = column.marks;
   if (conflict !== undefined) throw mixed(column, 'decimal marks', conflict);
   if (doubt === undefined) return left[0]!;
   if (decimal !== undefined) return decimal;
-  // Only the reading as a fraction is ever assumed, and only where nothing speaks for the other mark.
+  // Only the reading as a fraction is ever assumed, where the file speaks for that mark and nothing for the other.
   const [mark, other] = doubt.cell.includes('.')
     ? (['point', 'comma'] as const)
     : (['comma', 'point'] as const);
-  const isUsual = proven.has(mark) || (mark === 'point' && !isContinental);
+  const isUsual = proven.has(mark) || (mark === 'point' && suggestsPoint);
   if (isUsual && !proven.has(other) && column.kind !== 'integer') return mark;
   throw ask(
     'decimal',

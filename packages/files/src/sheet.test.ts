@@ -133,6 +133,39 @@ test.each(['day\n01/02/2024\n23/11/2024\n11/23/2024', 'id;amount\n1;1,5\n2;1.5']
   },
 );
 
+const targets: Given[] = [{}, orders, { into: { amount: 'float' } }, { into: {} }];
+
+test.each<[string, Given]>([
+  ['id\tamount\n1\t12.000\n2\t7', { name: 'a.tsv' }],
+  ['id\tamount\n1\t12.000\n2\t7', { name: 'a.txt' }],
+  ['id|amount\n1|12.000\n2|7', {}],
+  ['id;amount\n1;12.000\n2;7', {}],
+  ['id:amount\n1:12.000\n2:7', { delimiter: ':' }],
+  ['amount\r\n12.000\r\n7\r\n', {}],
+])('in %j, nothing shows whether a point groups digits', async (text, file) => {
+  for (const target of targets) {
+    const given = { ...file, ...target };
+    await expect(read(text, given)).rejects.toThrow(/can be 12.000 or 12000; add --decimal point/);
+    expect(await read(text, { ...given, decimal: 'comma' })).toMatch(/\b12000 /);
+    expect(await read(text, { ...given, decimal: 'point' })).toMatch(/\b12\.000 /);
+  }
+});
+
+test.each([
+  'id,amount\n1,1.250\n2,7',
+  'id\tamount\n1\t1.250\n2\t0.125',
+  'id|amount\n0.5|1.250\n2|7',
+  'amount\n1.250\n7.5',
+])('%j shows that its point is a decimal mark', async (text) => {
+  for (const target of targets) expect(await read(text, target)).toMatch(/\b1\.250 /);
+});
+
+test('a document gets no fraction from a column whose points may group digits', async () => {
+  const documents = { into: {} };
+  await expect(read('id\tn\na\t1.234\nb\tx\nc\ty', documents)).rejects.toThrow('--decimal');
+  expect(await read('id\tn\na\t1.234\nb\t1.234.567', documents)).toContain('a|1234 / b|1234567');
+});
+
 test('a new table gets the types of the converted cells', async () => {
   const sheet = await open('a;b;c;d\n23.11.2024;12,50;1.234.567;1,5\n;;;NA');
   expect(sheet.types()).toMatchObject([
@@ -201,6 +234,17 @@ test("a workbook's text gives a new table dates and numbers, unless it is a code
   const types = (await open(book, xlsx)).types().map(({ type }) => type);
   expect(types).toEqual(['date', 'date', 'numeric', 'text', 'text']);
   expect(await read(book, xlsx)).toContain('/ 2024-04-03|2024-04-03|12.50|10115|555 123 456');
+});
+
+test("a workbook's text does not show whether a point groups digits", async () => {
+  const book = workbook(
+    row(1, text('A1', 'amount')) + row(2, text('A2', '12.000')) + row(3, styled('A3', 0, 7.5)),
+  );
+  for (const target of [{}, orders]) {
+    const given = { name: 'a.xlsx', ...target };
+    await expect(read(book, given)).rejects.toThrow('add --decimal point');
+    expect(await read(book, { ...given, decimal: 'comma' })).toBe('amount / 12000 / 7.5');
+  }
 });
 
 test('a code keeps the zeros that a spreadsheet shows', async () => {

@@ -24,6 +24,7 @@ import {
   groupedDigits,
   type ColumnKind,
   type Conversion,
+  type Layout,
 } from './notation.ts';
 import { ask, quote, refuse, type FileOptions, type InputFile } from './options.ts';
 import { isEmpty, type Grid, type Row } from './row.ts';
@@ -207,11 +208,10 @@ class SheetReader implements Sheet {
 
   /** Gives the columns their conversions, and returns the notes on them. */
   async #decide(): Promise<readonly string[]> {
-    const { delimiter } = this.#grid;
     const { conversions, notes } = decideNotations(
       this.columns.flatMap(({ survey }) => survey ?? []),
       this.#options,
-      delimiter === undefined ? 'workbook' : delimiter === ';' ? 'semicolons' : undefined,
+      layoutOf(this.#grid, this.#header),
     );
     for (const column of this.columns)
       column.convert = column.survey && conversions.get(column.survey);
@@ -359,6 +359,12 @@ class SheetReader implements Sheet {
       ? undefined
       : `${mismatch}; --pad-rows fills it with nulls`;
   }
+}
+
+function layoutOf({ delimiter }: Grid, { headings }: Header): Layout {
+  if (delimiter === undefined) return 'workbook';
+  if (delimiter === ';') return 'semicolons';
+  return delimiter === ',' && headings.length > 1 ? 'commas' : 'other';
 }
 
 function givenTypes(

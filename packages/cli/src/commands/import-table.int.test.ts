@@ -308,6 +308,14 @@ test("a German spreadsheet's file loads into a table and makes one, or leaves no
     ).toEqual(['2024-04-04 1234', '2024-06-06 87']);
 });
 
+test('a TSV file whose points may group digits makes no table until a flag decides', async () => {
+  const command = ['import', cli.file('stock.tsv', 'item\tn\nbolt\t12.000\nnut\t7\n'), '--create'];
+  expect((await cli.run(command)).err).toMatch(/"12.000" in line 2 .* --decimal comma/);
+  expect(await values("SELECT to_regclass('stock')")).toEqual([null]);
+  expect((await cli.run([...command, '--decimal', 'comma'])).code).toBe(0);
+  expect(await values('SELECT n::int FROM stock ORDER BY n')).toEqual([7, 12_000]);
+});
+
 test('the dates in the strings of JSON get one order for each column', async () => {
   await client.sql('CREATE TABLE visits (day date, more date[])');
   const load = (text: string) => cli.run(['import', cli.file('visits.jsonl', text)]);

@@ -89,7 +89,7 @@ export class SqlStrings {
   /** Ends the survey, and returns notes for the user. */
   decide(answers: Answers): readonly string[] {
     const surveys = [...this.#byName.values()].flatMap(({ survey }) => survey ?? []);
-    const { conversions, notes } = decideNotations(surveys, answers);
+    const { conversions, notes } = decideNotations(surveys, answers, 'commas');
     this.#conversions = conversions;
     return notes;
   }

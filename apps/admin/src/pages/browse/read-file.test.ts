@@ -38,6 +38,13 @@ test('an ambiguous file is read once its question is answered', async () => {
   ]);
 });
 
+test('tabs do not show whether a point groups digits, so the dialog asks', async () => {
+  const text = 'a\tn\nx\t12.000\ny\t7\n';
+  expect(await read('a.tsv', text).catch(questionIn)).toMatchObject({ option: 'decimal' });
+  const { first } = await read('a.tsv', text, documents, { decimal: 'comma' });
+  expect(first).toMatchObject([{ n: 12_000 }, { n: 7 }]);
+});
+
 test('a date whose order is not decided never reaches SQL, which would take the month first', async () => {
   await expect(read('a.csv', 'a,day\nx,Mon 04/03/2024', table)).rejects.toThrow(/^line 2: write/);
 });

@@ -45,6 +45,9 @@ const nameOf = ({ nodes, shards, tables }: Layout): string =>
   `${nodes}x${shards}${tables === undefined ? '' : `-${tables}`}`;
 /** Counting takes long on many nodes, which must all be idle for each step. */
 const countedNodesMax = 5;
+/** Counting holds messages for a long time, and a node that suspects its peers sends further ones. */
+const countingElectionMs = 5000;
+/** The clients of a lookup are shared by all nodes. For other requests, each node has `--clients`, as a busy machine would. */
 const lookupClients = 64;
 const warmUpPasses = 2;
 
@@ -61,7 +64,7 @@ type Costs = ReadonlyMap<string, Cost>;
 export const clusterSql: Workload = {
   name: 'cluster-sql',
   title: 'round trips, CPU time and computed capacity of SQL on one to nine nodes',
-  defaults: { clients: 30, rounds: 3, scale: 0.1, seconds: 6, warmUp: 12 },
+  defaults: { clients: 30, rounds: 3, scale: 0.1, seconds: 3, warmUp: 6 },
   async *run(context) {
     const { only } = context;
     const chosen = layouts.filter((each) => only.includes(nameOf(each)));
@@ -78,7 +81,10 @@ function start(
   context: Context,
   hasProxies = false,
 ): Promise<ThemisCluster> {
-  const settings = tables === 'divided' ? { 'cluster.wholeBytesMax': 0 } : {};
+  const settings = {
+    ...(tables === 'divided' && { 'cluster.wholeBytesMax': 0 }),
+    ...(hasProxies && { 'cluster.electionMs': countingElectionMs }),
+  };
   return startThemisCluster(context, nodes, { shards, settings, hasProxies });
 }
 
@@ -89,7 +95,7 @@ async function* counts(layout: Layout, context: Context): AsyncGenerator<Result>
   const connections = await connectTo(urls, nodes);
   const [writer] = await connectTo(urls, 1);
   try {
-    await createTables(urls[0]!);
+    await createTables(urls[0]!, nodes);
     let n = 0;
     const count = async (request: Request, what: string): Promise<Result[]> => {
       const medians: number[] = [];
@@ -152,7 +158,7 @@ async function* costs(wanted: readonly Layout[], context: Context): AsyncGenerat
       const servers = cluster.nodes.map((node) => ({ url: sqlUrlOf(node), pid: node.pid! }));
       const [{ url }, isKeyed] = [servers[0]!, layout.tables === 'keyed'];
       if (!isKeyed) await application.loadInto(url);
-      await createTables(url);
+      await createTables(url, layout.nodes * context.clients);
       if (isKeyed) await addShardKeys(url);
       const requests = isKeyed ? warehouseTransactions : requestsOf(application);
       const measured = await measure(requests, context, servers, () => servers);
@@ -208,7 +214,7 @@ async function measurePostgres(
     const application = await recordApplication(applications[0]!, primary, context);
     const peerCosts = new Map<number, Costs>();
     if (context.noPostgres) return { application, peerCosts };
-    await createTables(primary.url);
+    await createTables(primary.url, context.clients);
     const requests = requestsOf(application);
     const options = { ...context, warmUp: 1 };
     peerCosts.set(1, await measure(requests, options, [primary], () => [primary]));
@@ -239,16 +245,22 @@ async function measure(
     loop: servers.map(({ pid }) => threadCpuMs(pid, pid) / 1000),
   });
   const sent = new Map<Request, number>();
-  const run = async (request: Request, duration: number): Promise<Cost> => {
+  /** Runs until the busiest server has used so much CPU time, so that each is as warm as a lone one. */
+  const run = async (request: Request, budgetSeconds: number): Promise<Cost> => {
     const urls = targetsOf(request).map(({ url }) => url);
-    const connections = await connectTo(urls, request === lookup ? lookupClients : clients);
+    const connections = await connectTo(
+      urls,
+      request === lookup ? lookupClients : clients * urls.length,
+    );
     try {
       const earlier = sent.get(request) ?? 0;
       // The first request of a connection prepares its statements.
       await Promise.all(connections.map((each, client) => request.send(each, client, earlier)));
       const first = earlier + 1;
       const before = cpuSeconds();
-      const count = await sendEvenly(request, connections, first, duration);
+      const isSpent = (): boolean =>
+        cpuSeconds().all.some((each, i) => each - before.all[i]! >= budgetSeconds);
+      const count = await sendEvenly(request, connections, first, isSpent);
       sent.set(request, first + count);
       await sleep(300);
       const after = cpuSeconds();
@@ -273,15 +285,11 @@ async function sendEvenly(
   request: Request,
   connections: readonly pg.Client[],
   first: number,
-  seconds: number,
+  isDone: () => boolean,
 ): Promise<number> {
-  const perRound = request.isWrite ? 5 : 50;
+  const perRound = request === lookup ? 50 : 5;
   let count = 0;
-  for (
-    const endMs = performance.now() + 1000 * seconds;
-    performance.now() < endMs;
-    count += perRound
-  ) {
+  for (; !isDone(); count += perRound) {
     const from = first + count;
     await Promise.all(
       connections.map(async (connection, client) => {

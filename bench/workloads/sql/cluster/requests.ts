@@ -13,9 +13,9 @@ export interface Request {
   send(connection: pg.Client, client: number, n: number): Promise<unknown>;
 }
 
-export async function createTables(url: string): Promise<void> {
+export async function createTables(url: string, warehouses: number): Promise<void> {
   for (const path of [pathOf('orm-schema.sql'), benchPath('workloads/sql/cluster/schema.sql')])
-    await run('psql', '-Xv', 'ON_ERROR_STOP=1', '-f', path, url);
+    await run('psql', '-Xv', 'ON_ERROR_STOP=1', '-v', `warehouses=${warehouses}`, '-f', path, url);
 }
 
 /** Divides the tables of TPC-C by warehouse. The items stay whole. */
@@ -105,7 +105,7 @@ function transaction(
     name,
     isWrite: true,
     async send(connection, client, n) {
-      const customer = { warehouse: 1 + (client % 30), district: 1 + (n % 10), id: 1 + (n % 30) };
+      const customer = { warehouse: 1 + client, district: 1 + (n % 10), id: 1 + (n % 30) };
       await connection.query('BEGIN');
       await body((text, ...values) => prepared(connection, text, ...values), customer, n);
       await connection.query('COMMIT');
@@ -176,7 +176,7 @@ const tenUpdates: Request = {
   name: 'function with ten updates',
   isWrite: true,
   send: (connection, client, n) =>
-    prepared(connection, 'SELECT restock($1, $2)', 1 + (client % 30), pick(client, n, 990)),
+    prepared(connection, 'SELECT restock($1, $2)', 1 + client, pick(client, n, 990)),
 };
 
 export const warehouseTransactions: readonly Request[] = [payment, newOrder, tenUpdates];

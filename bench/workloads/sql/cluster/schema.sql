@@ -8,11 +8,11 @@ CREATE TABLE new_order (warehouse int, district int, id int, PRIMARY KEY (wareho
 CREATE TABLE order_line (warehouse int, district int, "order" int, number int, item int, amount numeric(6, 2), PRIMARY KEY (warehouse, district, "order", number));
 CREATE TABLE item (id int PRIMARY KEY, name text, price numeric(5, 2));
 CREATE TABLE stock (warehouse int, item int, quantity int, orders int, PRIMARY KEY (warehouse, item));
-INSERT INTO warehouse SELECT w, 'Warehouse ' || w, 0.1, 0 FROM generate_series(1, 30) w;
-INSERT INTO district SELECT w, d, 'District ' || d, 0.1, 0, 1 FROM generate_series(1, 30) w, generate_series(1, 10) d;
+INSERT INTO warehouse SELECT w, 'Warehouse ' || w, 0.1, 0 FROM generate_series(1, :warehouses) w;
+INSERT INTO district SELECT w, d, 'District ' || d, 0.1, 0, 1 FROM generate_series(1, :warehouses) w, generate_series(1, 10) d;
 INSERT INTO customer SELECT warehouse, id, c, 'Customer ' || c, 0.05, 0 FROM district, generate_series(1, 30) c;
 INSERT INTO item SELECT i, 'Item ' || i, 1 + i % 90 FROM generate_series(1, 1000) i;
-INSERT INTO stock SELECT w, id, 100, 0 FROM generate_series(1, 30) w, item;
+INSERT INTO stock SELECT w, id, 100, 0 FROM generate_series(1, :warehouses) w, item;
 
 CREATE FUNCTION restock(place int, first int) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN

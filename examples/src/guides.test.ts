@@ -52,6 +52,7 @@ const assumedTables = {
   'cache-results': 'CREATE TABLE films (year int)',
   'validate-documents': undefined,
   'shard-keys': undefined,
+  tenants: undefined,
   transactions: undefined,
 };
 

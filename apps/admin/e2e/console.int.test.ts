@@ -22,6 +22,7 @@ const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = 
   metrics: ['/metrics', '.time-chart svg'],
   activity: ['/activity', 'text=No queries are running'],
   sizes: ['/sizes', 'text=demo/flights'],
+  tenants: ['/tenants', 'td >> text=demo'],
   statements: ['/statements?namespace=demo', 'text=Slow queries'],
   settings: ['/settings', 'text=These settings are stored in this browser'],
 };

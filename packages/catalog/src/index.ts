@@ -90,7 +90,9 @@ export type {
   SqlTypeName,
   SqlView,
   TriggerEvent,
+  NamespaceLimits,
 } from './sql-definition.ts';
+export { limitsOf } from './namespace-limits.ts';
 export {
   collectionNameOf,
   collectionNamesOf,

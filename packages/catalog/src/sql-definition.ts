@@ -131,7 +131,17 @@ export interface SqlDatabase {
   readonly trustedRoles?: readonly (RoleSettings & { readonly name: string })[] | undefined;
   readonly isTemplate?: boolean | undefined;
   readonly refusesConnections?: boolean | undefined;
+  readonly limits?: NamespaceLimits | undefined;
   readonly comment?: string | undefined;
+}
+
+/** The limits of a tenant, for the whole cluster. Only a superuser can change them. */
+export interface NamespaceLimits {
+  readonly connectionsMax?: number | undefined;
+  readonly diskBytesMax?: number | undefined;
+  readonly requestsPerSecond?: number | undefined;
+  /** For one statement or query. */
+  readonly runtimeMsMax?: number | undefined;
 }
 
 export interface SqlExtension {

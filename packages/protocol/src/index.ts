@@ -23,6 +23,7 @@ export * from './search-tokens.ts';
 export { sha1 } from './sha1.ts';
 export * from './signed-request.ts';
 export * from './sizes.ts';
+export * from './usage.ts';
 export * from './sql.ts';
 export * from './sql-identifiers.ts';
 export * from './sql-values.ts';

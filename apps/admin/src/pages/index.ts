@@ -16,6 +16,7 @@ import { settings } from './settings/entry.ts';
 import { shards } from './shards/entry.ts';
 import { sizes } from './sizes/entry.ts';
 import { statements } from './statements/entry.ts';
+import { tenants } from './tenants/entry.ts';
 import { vectors } from './vectors/entry.ts';
 import type { PageEntry } from '../routing/page-entry.ts';
 
@@ -36,6 +37,7 @@ export const pages: readonly PageEntry[] = [
   moves,
   metrics,
   sizes,
+  tenants,
   activity,
   statements,
   backups,

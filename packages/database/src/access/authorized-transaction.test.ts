@@ -64,7 +64,7 @@ const authority = (principal: Principal, authorizer: Authorizer): Authority => (
     () => ({ has: () => false, find: () => undefined }) as never,
   ),
   runPolicy: () => expect.unreachable(),
-  database: { store: { statistics: {} as never } },
+  database: { diskLimits: { mustHaveRoom() {} }, store: { statistics: {} as never } },
 });
 
 const wrappers = {

@@ -29,6 +29,7 @@ import type {
   TableWriter,
 } from '@themisdb/storage';
 import { AuthorizedWriter } from './authorized-writer.ts';
+import type { DiskLimits } from './disk-limits.ts';
 import { withoutHiddenNames, withoutHiddenValues } from './hidden-names.ts';
 import { denial, isOfOtherSession } from './permission.ts';
 import { actingAs, loginOf, type Owner, type Principal, withResolved } from './principal.ts';
@@ -45,7 +46,10 @@ export interface Authority {
   readonly caller: Owner & Pick<Caller, 'temporarySchema' | 'settings'>;
   readonly privileges: Privileges;
   readonly runPolicy: PolicyRunner;
-  readonly database: { readonly store: Pick<Store, 'statistics'> };
+  readonly database: {
+    readonly store: Pick<Store, 'statistics'>;
+    readonly diskLimits: Pick<DiskLimits, 'mustHaveRoom'>;
+  };
 }
 
 /** For the transaction of a policy's query: the caller, and the conditions that are being evaluated. */
@@ -335,6 +339,7 @@ export class AuthorizedTransaction
     if (!isDefiner(this.principal)) this.constraints.redact = this.#redactWrite;
     return new AuthorizedWriter(table, this.inner.writer(entryOf(table)), {
       check: (privileges, given) => this.#check(table, privileges, given),
+      mustHaveRoom: () => this.#authority.database.diskLimits.mustHaveRoom(this),
       mayLock: () => this.mayLock(entryOf(table)),
       redact: (error) => this.#redactWrite(error, table),
     });

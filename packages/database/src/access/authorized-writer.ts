@@ -40,6 +40,8 @@ export interface TableGuard {
    * @param given The documents or patches of a write for which privileges on their columns are enough.
    */
   check(privileges: string, given: readonly ValueObject[] | undefined): RowFilter | undefined;
+  /** Precedes each write other than a removal. See `DiskLimits`. */
+  mustHaveRoom(): void;
   /** See `AccessGuard.mayLock`. */
   mayLock(): boolean;
   /** Removes the names that the principal may not see from an error. */
@@ -77,7 +79,7 @@ export class AuthorizedWriter implements TableWriter {
 
   insert(document: ValueObject, options?: InsertOptions): Awaitable<WriteResult> {
     return this.#redacted(() =>
-      (this.#check(privilege.insert, [document]) ?? this.#inner).insert(document, options),
+      (this.#checkGrowth(privilege.insert, [document]) ?? this.#inner).insert(document, options),
     );
   }
 
@@ -85,7 +87,7 @@ export class AuthorizedWriter implements TableWriter {
     documents: readonly ValueObject[],
     options?: BatchOptions,
   ): Promise<(WriteResult | RefusedRow)[]> {
-    const writer = this.#check(privilege.insert, documents) ?? this.#inner;
+    const writer = this.#checkGrowth(privilege.insert, documents) ?? this.#inner;
     const replaces =
       this.#table.model === 'timeseries' && (options?.existingPoints ?? 'replace') === 'replace';
     const allowed: BatchOptions | undefined =
@@ -97,7 +99,7 @@ export class AuthorizedWriter implements TableWriter {
 
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
     assert(rows.collection.id === this.#table.id, 'the rows were encoded for this table');
-    const writer = this.#check(privilege.insert, undefined) ?? this.#inner;
+    const writer = this.#checkGrowth(privilege.insert, undefined) ?? this.#inner;
     return this.#eachRedacted(writer.insertRows(rows));
   }
 
@@ -140,17 +142,17 @@ export class AuthorizedWriter implements TableWriter {
   put(document: ValueObject, options?: PutOptions): Awaitable<WriteResult> {
     const privileges = this.#revealing(privilege.insert + privilege.update);
     return this.#redacted(() =>
-      (this.#check(privileges, undefined) ?? this.#inner).put(document, options),
+      (this.#checkGrowth(privileges, undefined) ?? this.#inner).put(document, options),
     );
   }
 
   replace(uuid: Uuid, document: ValueObject, options?: WriteOptions): Awaitable<WriteResult> {
-    const writer = this.#check(this.#revealing(privilege.update), undefined) ?? this.#inner;
+    const writer = this.#checkGrowth(this.#revealing(privilege.update), undefined) ?? this.#inner;
     return this.#redacted(() => writer.replace(uuid, document, options));
   }
 
   update(uuid: Uuid, patch: ValueObject, options?: WriteOptions): Awaitable<WriteResult> {
-    const writer = this.#check(this.#revealing(privilege.update), [patch]) ?? this.#inner;
+    const writer = this.#checkGrowth(this.#revealing(privilege.update), [patch]) ?? this.#inner;
     return this.#redacted(() => writer.update(uuid, patch, options));
   }
 
@@ -160,7 +162,7 @@ export class AuthorizedWriter implements TableWriter {
   }
 
   putPoints(series: readonly SeriesWrite[]): Promise<SeriesWritten> {
-    this.#check(privilege.insert, undefined);
+    this.#checkGrowth(privilege.insert, undefined);
     const mergeError = this.#replacingDenial();
     if (mergeError === undefined) return this.#inner.putPoints(series);
     // A caller that asks for the replacements refuses them itself.
@@ -231,13 +233,23 @@ export class AuthorizedWriter implements TableWriter {
     return filter;
   }
 
+  /** `#check` for a write that can enlarge the table. */
+  #checkGrowth(
+    privileges: string,
+    given: readonly ValueObject[] | undefined,
+  ): RowFilter | undefined {
+    const filter = this.#check(privileges, given);
+    this.#guard.mustHaveRoom();
+    return filter;
+  }
+
   #checkLoad(): RowFilter | undefined {
-    return this.#check(privilege.insert, this.#table.use?.attributes && noItems);
+    return this.#checkGrowth(privilege.insert, this.#table.use?.attributes && noItems);
   }
 
   #checkUpdate(columns: readonly string[]): RowFilter | undefined {
     const patch = Object.fromEntries(columns.map((name) => [name, null]));
-    return this.#check(this.#revealing(privilege.update), [patch]);
+    return this.#checkGrowth(this.#revealing(privilege.update), [patch]);
   }
 
   #redactingFinish<Writer extends { finish(): Promise<unknown> }>(writer: Writer): Writer {

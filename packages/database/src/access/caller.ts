@@ -9,6 +9,8 @@ import type { PolicyRunner } from './row-filter.ts';
  * from a program that embeds the database.
  */
 export interface Caller {
+  /** Whether it belongs to an SQL session. */
+  readonly hasSession?: boolean;
   readonly namespace: string;
   readonly principal: Principal;
   /** The open transaction that operations join. If undefined, each operation commits on its own. */

@@ -12,6 +12,8 @@ import {
   type IndexInfo,
   type IndexSpec,
   sequenceNamesOf,
+  databaseEntryName,
+  limitsOf,
 } from '@themisdb/catalog';
 import { checkEncryptedNames, mustNotBeMaterialized } from '@themisdb/models';
 import { uuidNamespaceOf, parseUrn, themisError } from '@themisdb/protocol';
@@ -21,6 +23,7 @@ import {
   type Store,
   type TransactionSchema,
 } from '@themisdb/storage';
+import { mustManageLimits } from '../access/manage-limits.ts';
 import { isOfOtherSession, mustBeAllowed } from '../access/permission.ts';
 import { encryptedIndex } from '../encryption/encrypted-index.ts';
 import { tokenKeysOf } from '../encryption/keyrings.ts';
@@ -159,6 +162,7 @@ export class Collections {
    * FOREIGN_KEY_VIOLATION with the key of an offending entity.
    */
   async alter(name: string, change: CollectionChange): Promise<CollectionInfo> {
+    if (name === databaseEntryName && change.name !== undefined) this.#mustNotDropLimits();
     const { id } = await this.#inTransaction((own) => {
       if ((change.name ?? name) !== name) own.#mustHaveNoDependents(name);
       return new Alteration(
@@ -173,7 +177,15 @@ export class Collections {
   /** Drops all graphs, collections and analyzers of the namespace, atomically. @throws NAMESPACE_NOT_FOUND */
   async dropAll(): Promise<void> {
     const { database, namespace } = this.#beginChange();
+    // The next write would create the namespace again.
+    this.#mustNotDropLimits();
     await database.store.dropNamespace(namespace);
+  }
+
+  #mustNotDropLimits(): void {
+    const { database, namespace, caller } = this.#session;
+    if (limitsOf(database.store.catalog(), namespace) !== undefined)
+      mustManageLimits(caller, database.isAllowed);
   }
 
   /**
@@ -188,6 +200,7 @@ export class Collections {
 
   /** Drops a collection together with the sequences of its columns. @throws COLLECTION_IN_USE, FOREIGN_KEY_VIOLATION */
   async drop(name: string): Promise<void> {
+    if (name === databaseEntryName) this.#mustNotDropLimits();
     await this.#inTransaction(async (own, schema) => {
       const collection = own.get(name);
       own.#mustHaveNoDependents(name);
@@ -224,6 +237,7 @@ export class Collections {
     const { database } = this.#beginChange();
     const collection = this.get(name);
     checkIndexFields(collection, spec);
+    database.diskLimits.mustHaveRoom(this.#session.caller);
     const stored = encryptedIndex(collection, this.#withDefinition(spec));
     // A unique index reveals whether two encrypted values are equal.
     if (spec.unique && hasServerKeys(collection) && stored.fields.join() !== spec.fields.join())

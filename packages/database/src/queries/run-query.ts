@@ -1,3 +1,4 @@
+import { limitsOf } from '@themisdb/catalog';
 import { merge, type Awaitable, type Value } from '@themisdb/base';
 import type { QueryRequest, QueryRun } from '@themisdb/query';
 import { formatTimestamp, type Transaction } from '@themisdb/storage';
@@ -41,19 +42,28 @@ export type SessionQuery = Omit<
 
 /** Completes a query with the identity, permissions and deadline of the caller. */
 export function requestOf(session: Session, query: SessionQuery): QueryRequest {
-  const { caller, namespace } = session;
+  const { caller, namespace, database } = session;
   const { authorize, visibleCatalog: see, caller: acting } = session.acting;
   const { principal } = acting;
   const { consistency } = caller;
   // An SQL session passes on the cancellation of its request, and adds `statement_timeout`.
   const signal = acting.cancellation ?? acting.signal;
   const user = 'name' in principal ? principal.name : null;
-  const tokenLimits = session.database.tokenLimitsOf(caller);
+  const tokenLimits = database.tokenLimitsOf(caller);
+  // An option of the query replaces the default, as SET does in SQL.
+  const hasOwnTimeout =
+    caller.hasSession === true ||
+    (query.options?.maxRuntimeMs ?? query.options?.maxRuntime) !== undefined;
+  const defaultMs = hasOwnTimeout ? undefined : database.defaultTimeoutMs(caller);
   return merge(query, {
     namespace,
     user,
     holder: holderOf(principal),
-    runtimeMsMax: tokenLimits?.tokenStatementMs,
+    runtimeMsMax: Math.min(
+      tokenLimits?.tokenStatementMs ?? Infinity,
+      limitsOf(database.store.catalog(), namespace)?.runtimeMsMax ?? Infinity,
+      defaultMs ?? Infinity,
+    ),
     hasTokenLimits: tokenLimits !== undefined,
     consistency,
     signal,

@@ -5,6 +5,7 @@ import { loadSqlParser, type SqlParser } from '@themisdb/sql';
 import type { CollectionSpec } from '@themisdb/catalog';
 import type { ChangeFeed, Store } from '@themisdb/storage';
 import { isBrowser, type TokenLimits } from '../access/browsers.ts';
+import { DiskLimits } from '../access/disk-limits.ts';
 import { StatementSlots } from '../access/statement-slots.ts';
 import { takeOverRule } from '../access/may-take-over.ts';
 import { isAllowed, type Authorizer } from '../access/permission.ts';
@@ -78,6 +79,7 @@ export class OpenDatabase {
   readonly transactions: OpenTransactions;
   readonly cursors: Cursors;
   readonly statementSlots: StatementSlots;
+  readonly diskLimits: DiskLimits = new DiskLimits(() => this.store.catalog());
   readonly calls: Readonly<Record<'cursor' | 'transaction', AbandonedCalls>> = {
     cursor: new AbandonedCalls((matches) => this.cursors.closeOf(matches)),
     transaction: new AbandonedCalls((matches) => this.transactions.rollbackOf(matches)),
@@ -91,6 +93,8 @@ export class OpenDatabase {
   };
   /** Supplied by the SQL engine, without which no stored code runs. */
   openTransactionSql: OpenTransactionSql | undefined;
+  /** The `statement_timeout` of a role or a database, which also applies to AQL. Supplied by the SQL engine. */
+  defaultTimeoutMs: (caller: Owner) => number | undefined = () => undefined;
   /** Serialises writes to the same entity, which would otherwise conflict. */
   readonly entityLocks: KeyedLock = new KeyedLock();
   readonly #deps: DatabaseDeps;

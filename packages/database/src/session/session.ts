@@ -233,7 +233,8 @@ export class Session implements TransactionSource {
     if (encryptedNamespaces(transaction.catalog).size > 0)
       return new DecryptingTransaction(transaction, this, database.cipher);
     return caller.principal.type === 'unrestricted' &&
-      !database.privileges.hasTemporaryTables(caller.namespace)
+      !database.privileges.hasTemporaryTables(caller.namespace) &&
+      (transaction.readOnly || !database.diskLimits.appliesTo(caller.namespace))
       ? transaction
       : new AuthorizedTransaction(transaction, this);
   };

@@ -7,7 +7,12 @@ import type { OnLogin } from './on-login.ts';
 /** The open PostgreSQL connections of a process, by process ID, as a CancelRequest addresses them. */
 export type SqlConnections = Map<
   number,
-  { readonly key: CancelKey; readonly temporarySchema: string; cancel(): void }
+  {
+    readonly key: CancelKey;
+    readonly namespace: string;
+    readonly temporarySchema: string;
+    cancel(): void;
+  }
 >;
 
 /** Cancels the running statement of a connection, provided that the secret is right. */
@@ -34,6 +39,12 @@ export function nodesOfConnection(processId: number, members: readonly number[])
 /** Returns the names of the temporary schemas that the open connections would use. */
 export function temporarySchemasInUse(connections: SqlConnections): string[] {
   return Array.from(connections.values(), ({ temporarySchema }) => temporarySchema);
+}
+
+export function connectionsTo(namespace: string, connections: SqlConnections): number {
+  let count = 0;
+  for (const each of connections.values()) if (each.namespace === namespace) count++;
+  return count;
 }
 
 export interface PostgresSocket {

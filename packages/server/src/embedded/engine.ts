@@ -28,6 +28,7 @@ import type { HttpService } from './http.ts';
 import { imageOf } from './image.ts';
 import type { Lifetime } from './lifetime.ts';
 import { keepPurging } from './plaintext-purges.ts';
+import { DiskMeter } from '../tenants/disk-meter.ts';
 import { withRoles } from './roles.ts';
 import { localMonitor, SqlSessions } from './sql-sessions.ts';
 
@@ -85,13 +86,15 @@ export async function openEngine(
     onLockWait: statements.recordLockWait,
   });
   const live = new LiveQueries(database);
+  const diskMeter = new DiskMeter(data, database);
+  diskMeter.start();
   const sessions = new SqlSessions(sql, lifetime);
   const api = makeDatabase(database, defaultNamespace, embeddedSql(sql), live);
   let http: Promise<HttpService> | undefined;
   const openHttp = async (): Promise<HttpService> => {
     const { serveHttp } = await import('./http.ts');
     const { connections: sqlConnections } = sessions;
-    const parts = { database, access, useIds, sql, live, statements, sqlConnections };
+    const parts = { database, access, useIds, sql, live, statements, sqlConnections, diskMeter };
     return await serveHttp(hasFolder ? path : undefined, data, parts, lifetime);
   };
   const backend = localBackend(api, database.store, {

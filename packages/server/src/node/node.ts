@@ -90,6 +90,7 @@ import { exitForBug, exitIfTesting } from './bug-exit.ts';
 import { watchCertificates } from './certificate-watch.ts';
 import { Growth, withGrownCluster } from './cluster/growth.ts';
 import { externalMetadata, type ShardedNodeDeps } from './cluster/sharded-node.ts';
+import { openTenants } from './open-tenants.ts';
 import { keepLoginsAlive } from './keep-logins-alive.ts';
 import {
   acceptSessions,
@@ -139,6 +140,7 @@ export interface EmbeddedParts extends Pick<
   Services,
   'database' | 'access' | 'sql' | 'live' | 'statements' | 'sqlConnections'
 > {
+  readonly diskMeter: Services['tenants']['disk'];
   /** Sets the source of the ids of cursors and transactions. */
   useIds(makeId: () => string): void;
 }
@@ -1013,6 +1015,7 @@ function makeServices(
   access.onChange((_, hasChanged) => live.invalidate(({ principal }) => hasChanged(principal)));
   const purges = new PlaintextPurges(() => services);
   jobs.register(purges);
+  const sqlConnections = embedded?.sqlConnections ?? new Map();
   let document: string | undefined;
   const services: NodeServices = {
     config,
@@ -1040,7 +1043,12 @@ function makeServices(
     sqlParser,
     sql,
     largeRequests: new LargeRequests(env.timers, database.queries.memory.max),
-    sqlConnections: embedded?.sqlConnections ?? new Map(),
+    sqlConnections,
+    tenants: openTenants(
+      { data, database, metrics, sqlConnections },
+      () => services,
+      embedded?.diskMeter,
+    ),
     live,
     graphql: new LazyGraphql(metrics.registry),
     liveStreams: new Map(),

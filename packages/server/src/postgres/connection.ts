@@ -66,6 +66,7 @@ const credentialEnded = (): Error =>
   sqlError('28000', 'the credential of this connection was changed or revoked', {
     hint: 'Connect again with a current password or key.',
   });
+const endsBlock = /^\s{0,9}(commit|end|rollback|abort)( work| transaction)?[\s;]{0,9}$/i;
 const noTurn = (): void => undefined;
 /** The types of the messages that a client may send after its login. */
 export const knownTypes = 'QPBDECSHXFdcf';
@@ -99,6 +100,7 @@ export class Connection implements Batch<SqlServices> {
   readonly method: string = sqlOperation.method;
   readonly path: string = sqlOperation.path;
   arrivedMs = 0;
+  usage: Batch<SqlServices>['usage'];
   readonly #holder: Holder | undefined;
   readonly #wire: Wire;
   readonly #results: ResultSink;
@@ -321,8 +323,8 @@ export class Connection implements Batch<SqlServices> {
       );
     switch (frame.type) {
       case 'Q':
-        this.#admit();
         this.#source = decodeString(frame);
+        this.#admit();
         return (
           this.#replication?.tryRun(this.#source) ?? this.session.query(this.#source, this.#results)
         );
@@ -357,7 +359,9 @@ export class Connection implements Batch<SqlServices> {
       this.session.terminate(error);
       throw error;
     }
-    this.#host.admit?.(this, isCounted);
+    // A client over its rate limit must still be able to release its locks.
+    const isEnding = this.session.status !== 'I' && endsBlock.test(this.#source ?? '');
+    this.#host.admit?.(this, isCounted || isEnding);
   }
 
   #parse(frame: Frame): Awaitable<void> {
@@ -483,9 +487,9 @@ export class Connection implements Batch<SqlServices> {
     const portal = this.session.portals.named(name);
     portal.mayChangeColumns = portal === this.#describing;
     if (!portal.mayChangeColumns) this.#sendDescription();
+    this.#source = portal.statement.source;
     this.#admit(portal.statement === this.#parsed);
     this.#parsed = undefined;
-    this.#source = portal.statement.source;
     return andThen(
       this.session.execute(portal, rowsMax, this.#wire.reader.isSyncNext, this.#portalRows),
       this.#complete,

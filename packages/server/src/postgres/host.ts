@@ -50,6 +50,9 @@ export interface PostgresHost<Own extends SqlServices = SqlServices> {
   onDiskStall?(listener: () => void): void;
   recordDenial?(who: string, address: string): void;
   cancelOnOtherNodes?(key: CancelKey): Promise<unknown>;
+  /** Counts the connections to a namespace in the whole cluster. Default: those of this process. */
+  countConnections?(namespace: string): Promise<number>;
+  recordRefusal?(namespace: string): void;
   /** @param isCounted Whether the rate limit has already been applied to the statement. */
   admit?(batch: Batch<Own>, isCounted: boolean): void;
   takeTurn?(

@@ -1,3 +1,4 @@
+import { databaseNameOf, limitsOf } from '@themisdb/catalog';
 import { defaultNamespace } from '@themisdb/protocol';
 import { mustAcceptConnections } from '@themisdb/sql-session';
 import type { Duplex } from 'node:stream';
@@ -5,6 +6,7 @@ import { hasCode, isThemisError } from '@themisdb/base';
 import {
   allNamespaces,
   holderOf,
+  managesLimits,
   mustBeAllowed,
   nameOf,
   type Authorizer,
@@ -13,6 +15,7 @@ import { settingsInOptions, type CancelKey, type StartupMessage } from '@themisd
 import { sqlError } from '@themisdb/sql';
 import {
   cancelStatement,
+  connectionsTo,
   idsPerNode,
   nodeTag,
   shuttingDown,
@@ -181,10 +184,12 @@ export class PostgresListener {
     wire.reader.bytesMax = config.limits.bodyBytesMax;
     wire.reader.skippedTypes = 'QPB';
     wire.memory = database.queries.memory.lease(holderOf(login.principal));
-    wire.out.backendKeyData(key);
     this.#connections.add(connection);
     sqlConnections.set(key.processId, connection);
     try {
+      const max = limitsOf(database.store.catalog(), login.namespace)?.connectionsMax;
+      if (max !== undefined) await this.#mustBeWithin(max, login);
+      wire.out.backendKeyData(key);
       await connection.serve();
       wire.close();
     } finally {
@@ -194,6 +199,21 @@ export class PostgresListener {
       // After a failure, the periodic cleanup drops them.
       await session.dropTemporaryObjects(services.stopping).catch(() => undefined);
     }
+  }
+
+  /**
+   * As in PostgreSQL, superusers are counted but not refused. A connection is listed before it counts, so two that compete
+   * for the last place can both fail, but not both succeed.
+   */
+  async #mustBeWithin(max: number, login: Login): Promise<void> {
+    const { isAllowed, sqlConnections } = this.#services;
+    const { namespace } = login;
+    if (managesLimits(login, isAllowed)) return;
+    const count =
+      (await this.#host.countConnections?.(namespace)) ?? connectionsTo(namespace, sqlConnections);
+    if (count <= max) return;
+    this.#host.recordRefusal?.(namespace);
+    throw sqlError('53300', `too many connections for database "${databaseNameOf(namespace)}"`);
   }
 
   #makeKey(): CancelKey {

@@ -1,6 +1,14 @@
 import { nodesOfConnection, sqlOperation } from '../contract/sql-connections.ts';
 import { monitorOf } from '../requests/monitoring.ts';
-import { admit, authorize, recordEnd, recordFailure, takeTurn } from '../requests/pipeline.ts';
+import { fromAllNodes } from '../requests/node-reports.ts';
+import {
+  admit,
+  admitToNamespace,
+  authorize,
+  recordEnd,
+  recordFailure,
+  takeTurn,
+} from '../requests/pipeline.ts';
 import type { Services } from '../requests/services.ts';
 import {
   auditErasures,
@@ -52,11 +60,17 @@ export function nodeHost(services: Services): PostgresHost<Services> {
         ),
       );
     },
+    async countConnections(namespace) {
+      const { found } = await fromAllNodes(services, 'namespaceConnections', () => ({ namespace }));
+      return found.reduce((sum, count) => sum + count, 0);
+    },
+    recordRefusal: (namespace) => void services.tenants.usage.of(namespace).refused++,
     admit(batch, isCounted) {
       cluster.mustBeAbleToServe();
       if (!isCounted) admit(batch);
       // Only a forwarded request can have to wait here.
       void authorize(batch, 'query:run');
+      if (!isCounted) admitToNamespace(batch);
     },
     takeTurn,
     recordFailure,

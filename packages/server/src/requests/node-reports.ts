@@ -19,6 +19,7 @@ import type { PurgeOrder } from '../contract/node-data.ts';
 import {
   cancelledByUser,
   cancelStatement,
+  connectionsTo,
   shuttingDown,
   temporarySchemasInUse,
 } from '../contract/sql-connections.ts';
@@ -26,6 +27,9 @@ import { addProcessMetrics } from '../telemetry/process-metrics.ts';
 import { sampleMs } from '../telemetry/metrics-history.ts';
 import type { StatementTotals } from '../telemetry/statement-totals.ts';
 import { measureReplicas, type ReplicaSizes } from '../telemetry/storage-sizes.ts';
+import type { ShardUsage } from '../tenants/disk-meter.ts';
+import type { Demand } from '../tenants/request-rates.ts';
+import type { UsageReport } from '../tenants/usage-counters.ts';
 import { runningQueriesIn, type RunningQueryBody } from './running-queries.ts';
 import { lendSnapshot, type LentSnapshot } from './lent-snapshots.ts';
 import type { Services } from './services.ts';
@@ -60,6 +64,10 @@ const request = z.object({
     'usage',
     'lendSnapshot',
     'purge',
+    'namespaceBytes',
+    'namespaceConnections',
+    'namespaceDemand',
+    'namespaceUsage',
   ]),
   purge: z.object({ job: z.int(), namespace: z.string(), untilMs: z.number() }).optional(),
   query: z.string().optional(),
@@ -142,6 +150,10 @@ interface Reports {
   readonly usage: Pick<NodeSize, 'memory_bytes' | 'cpu'>;
   readonly lendSnapshot: readonly LentSnapshot[];
   readonly purge: { readonly id: number; readonly isDone: boolean };
+  readonly namespaceBytes: readonly ShardUsage[];
+  readonly namespaceConnections: number;
+  readonly namespaceDemand: Demand;
+  readonly namespaceUsage: readonly UsageReport[];
 }
 
 const hourMs = 3_600_000;
@@ -218,12 +230,18 @@ const reports: {
     if (found?.namespace === namespace) queries.kill(found.id);
     return found?.namespace === namespace;
   },
-  processMetrics: ({ metrics }) => metrics.registry.text(),
+  processMetrics: async ({ metrics }) =>
+    (await metrics.registry.text()) + (await metrics.ofNamespaces.text()),
   lendSnapshot: (services, { snapshot }) => lendSnapshot(services, snapshot!),
   purge: ({ purges, cluster }, { purge }) => ({
     id: cluster.nodes.nodeId,
     isDone: purges.advance(purge!),
   }),
+  namespaceBytes: ({ tenants }) => tenants.disk.report(),
+  namespaceConnections: ({ sqlConnections }, { namespace }) =>
+    connectionsTo(namespace, sqlConnections),
+  namespaceDemand: ({ tenants }) => tenants.rates.report(),
+  namespaceUsage: ({ tenants }) => tenants.usage.report(),
   counters: ({ sql }) => sql.counters.report(),
   locks: ({ sql }, { namespace }) => lockRows(sql.sessions, namespace),
   signalSession({ sql }, { session: asked }) {
@@ -305,6 +323,8 @@ const ofEachProcess: ReadonlySet<keyof Reports> = new Set([
   'liveQueries',
   'history',
   'diagnostics',
+  'namespaceConnections',
+  'namespaceUsage',
 ] as const);
 
 /** Asks all nodes, including this one, for a report. Nodes that are down, fail or take too long are listed. */

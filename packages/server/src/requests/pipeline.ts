@@ -4,6 +4,7 @@
  *
  * 1. `admit` applies the sender's rate limit.
  * 2. `authorize` checks the operation's permission. `database` checks those of each collection later.
+ *    `admitToNamespace` applies the namespace's rate limit, which only those with access to it can use up.
  *    `takeTurn` then delays a large request until there is memory to receive it.
  * 3. `cluster.requests` chooses the node, runs the operation there, and confirms the leadership. The statements of an
  *    SQL connection stay with their session, except for those of `forwardStatement` and `shipStatement`.
@@ -29,9 +30,11 @@ import {
   type Caller,
   type Permission,
 } from '@themisdb/database';
+import { limitsOf } from '@themisdb/catalog';
 import { themisError, type Problem, type RequestKind } from '@themisdb/protocol';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
+import type { Usage } from '../tenants/usage-counters.ts';
 import { largeBytesMin } from './large-requests.ts';
 import type { Services } from './services.ts';
 import { brokenInvariant, isBug } from './broken-invariant.ts';
@@ -63,6 +66,8 @@ export interface ClientRequest extends Pick<Caller, 'principal' | 'namespace' | 
   readonly denied?: Error | undefined;
   /** Set if its statements, and not its route, determine how it is counted. */
   kind?: RequestKind | undefined;
+  /** The account to which its duration is added. */
+  usage?: Usage | undefined;
 }
 
 /** A kind of request, such as an HTTP route. */
@@ -78,6 +83,15 @@ export interface Operation {
 export function admit({ services, principal, transport }: ClientRequest): void {
   if (transport.forwardedBy === undefined && 'name' in principal)
     services.traffic.admit(principal, transport.address, services.env.clock.monotonicMs());
+}
+
+/** Counts a request for the data of its namespace. @throws TOO_MANY_REQUESTS */
+export function admitToNamespace(request: ClientRequest): void {
+  if (request.transport.forwardedBy !== undefined) return;
+  const { namespace, services } = request;
+  const perSecond = limitsOf(services.database.store.catalog(), namespace)?.requestsPerSecond;
+  if (perSecond !== undefined) services.tenants.rates.admit(namespace, perSecond);
+  (request.usage = services.tenants.usage.of(namespace)).requests++;
 }
 
 /**
@@ -230,6 +244,9 @@ export function recordFailure(request: ClientRequest, error: unknown, problem: P
   } = request;
   metrics.failed(problem.error.code);
   countRefused(request, problem);
+  const limit = problem.error.details?.['limit'];
+  if (limit === 'disk_limit' || limit === 'request_limit')
+    request.services.tenants.usage.of(request.namespace).refused++;
   if (problem.status < 500 || problem.status === notImplementedStatus) return;
   request.services.incidents.note('server error');
   const level = isThemisError(error) && error.kind === 'unavailable' ? 'warn' : 'error';
@@ -260,6 +277,10 @@ export function recordEnd(
   const endedMs = env.clock.monotonicMs();
   metrics.recordResponse(status, endedMs - arrivedMs, request.kind);
   if (request.kind !== undefined) request.kind = undefined;
+  if (request.usage !== undefined) {
+    request.usage.request_ms += endedMs - arrivedMs;
+    request.usage = undefined;
+  }
   if (isInteractive) growth.sharded?.latencies.note(arrivedMs, endedMs);
   if (isInteractive && env.foreground !== undefined) {
     env.foreground.events++;

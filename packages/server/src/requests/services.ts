@@ -37,6 +37,9 @@ import type { MajorityRecovery } from '../recovery/majority-recovery.ts';
 import type { SignedRequests } from '../signed-requests/signed-requests.ts';
 import type { ServerMetrics } from '../telemetry/metrics.ts';
 import type { MetricsHistory } from '../telemetry/metrics-history.ts';
+import type { DiskMeter } from '../tenants/disk-meter.ts';
+import type { RequestRates } from '../tenants/request-rates.ts';
+import type { UsageCounters } from '../tenants/usage-counters.ts';
 import type { LargeRequests } from './large-requests.ts';
 import type { LazyGraphql } from './lazy-graphql.ts';
 import type { Replication } from './replication.ts';
@@ -69,6 +72,11 @@ export interface Services extends BugHandlers {
   readonly authenticator: Authenticator;
   readonly users: Users;
   readonly traffic: UserTraffic;
+  readonly tenants: {
+    readonly disk: DiskMeter;
+    readonly rates: RequestRates;
+    readonly usage: UsageCounters;
+  };
   readonly loginThrottle: Pick<LoginThrottle, 'attempt'>;
   /** Undefined without `limits.userRequestsPerSecond`. */
   readonly requestLimit: RequestLimit | undefined;

@@ -1,11 +1,12 @@
 import { isThemisError } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
-import type { CollectionSize, IndexSize } from '@themisdb/protocol';
+import { totalBytes, type CollectionSize, type IndexSize } from '@themisdb/protocol';
 import type { ReplicaStatus } from '@themisdb/replication';
 import { msOfTimestamp } from '@themisdb/storage';
 import type { NodeData } from '../contract/node-data.ts';
 import type { DiskGauge } from '../env/disk-space.ts';
 import type { MetricsRegistry, Reader } from './metrics-registry.ts';
+import { namespacesMax, otherNamespaces } from './namespace-labels.ts';
 import { measureReplicas, type ReplicaSizes } from './storage-sizes.ts';
 
 /** The number of collections that have series of their own, which bounds the labels. */
@@ -79,6 +80,15 @@ export function watchSizes(
     `Estimated size of the old versions ${led}`,
     byCollection('history_bytes'),
   );
+  named.gauge('themis_namespace_bytes', `Estimated size of the rows and indexes ${led}`, () => {
+    const sums = new Map<string, number>();
+    for (const size of sizes.collections) {
+      const isListed = sums.has(size.namespace) || sums.size < namespacesMax;
+      const label = isListed ? size.namespace : otherNamespaces;
+      sums.set(label, (sums.get(label) ?? 0) + totalBytes(size) - size.history_bytes);
+    }
+    return Array.from(sums, ([namespace, bytes]) => ['namespace', namespace, bytes] as const);
+  });
   named.gauge('themis_index_bytes', `Estimated size of the index entries ${led}`, byIndex('bytes'));
   named.gauge(
     'themis_index_memory_bytes',

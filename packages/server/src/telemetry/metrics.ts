@@ -32,6 +32,8 @@ export class ServerMetrics {
   readonly registry: MetricsRegistry = new MetricsRegistry();
   /** The metrics whose labels name the collections of all namespaces. */
   readonly #named = new MetricsRegistry();
+  /** Like those, but each process of a node has its own. */
+  readonly ofNamespaces: MetricsRegistry = new MetricsRegistry();
   readonly #requests = this.registry.counter(
     'themis_http_requests_total',
     'Completed requests, by route and status.',
@@ -112,7 +114,8 @@ export class ServerMetrics {
   /** Returns the metrics in the Prometheus text format. Those that name collections are included on request. */
   async scrape({ withNames }: { readonly withNames: boolean }): Promise<string> {
     if (!this.#isDiskStalled()) await this.#readStoredValues();
-    return (await this.registry.text()) + (withNames ? await this.#named.text() : '');
+    const registries = [this.registry, ...(withNames ? [this.#named, this.ofNamespaces] : [])];
+    return (await Promise.all(registries.map((each) => each.text()))).join('');
   }
 
   #isDiskStalled = (): boolean => false;

@@ -6,6 +6,8 @@ import type { MetricsRegistry } from './metrics-registry.ts';
 /** These count the work of one process. All others describe the data, of which the owner has the whole picture. */
 const summed =
   /^themis_(bugs|cache_(?!hit_ratio)|column_cache|cursors|engine_(gets|scans)|errors|graphql|grpc|http|index_memory|live|lock|owner|process_(cpu|resident)|quer|run_cache|slow_queries|sql|statement|transactions)/;
+/** These too, but only if the caller may see them, so that the owner has included them. */
+const ofNamespaces = /^themis_namespace_/;
 /** Of these, the highest value counts. */
 const highest = /^themis_sql_oldest/;
 
@@ -51,7 +53,7 @@ export function watchProcesses(
 export function addProcessMetrics(owner: string, sessions: readonly string[]): string {
   const families = familiesOf(owner);
   for (const [name, { comments, values }] of sessions.flatMap((text) => [...familiesOf(text)])) {
-    if (!summed.test(name)) continue;
+    if (!(ofNamespaces.test(name) ? families.has(name) : summed.test(name))) continue;
     const totals = families.get(name)?.values ?? new Map<string, number>();
     families.set(name, { comments, values: totals });
     for (const [series, value] of values) {

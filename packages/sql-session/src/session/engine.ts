@@ -12,6 +12,7 @@ import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';
 import type { SharedState } from '../system-catalog/scope.ts';
 import { SessionCodeRunner } from './code-runner.ts';
 import { SqlSession } from './session.ts';
+import { defaultTimeoutMs } from './default-timeout.ts';
 import { statementTimedOut } from './statement-timeout.ts';
 import { TransactionSession } from './transaction-session.ts';
 import { TransactionIds, type IdRegistry } from '../system-catalog/transaction-ids.ts';
@@ -70,6 +71,7 @@ export class SqlEngine implements SharedState {
     database.store.storedCode.open = (transaction, origin) =>
       new SessionCodeRunner(this, transaction, origin);
     this.startedMs = Math.floor(host.startedMs ?? database.env.clock.nowMs());
+    database.defaultTimeoutMs = (caller) => defaultTimeoutMs(database, caller);
     database.runPolicy = (query) => this.#runPolicy(query);
     database.openTransactionSql = (transaction, client, settings) =>
       new TransactionSession(this, transaction, client, { text: '' }, settings);
@@ -96,7 +98,7 @@ export class SqlEngine implements SharedState {
     const startTimer = (): TimerHandle | undefined =>
       limitMs === undefined
         ? undefined
-        : own.boundary.after(limitMs, () => own.cancel(statementTimedOut(true)));
+        : own.boundary.after(limitMs, () => own.cancel(statementTimedOut('token')));
     let timer = startTimer();
     own.activity.isBusy = true;
     try {

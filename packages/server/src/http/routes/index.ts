@@ -46,6 +46,7 @@ import { fulltextRoutes } from './query/fulltext.ts';
 import { vectorRoutes } from './query/vector.ts';
 import { diagnosticsRoutes } from './admin/diagnostics.ts';
 import { sizeRoutes } from './admin/sizes.ts';
+import { usageRoute } from './admin/usage.ts';
 import { statementRoutes } from './admin/statements.ts';
 import { logLevelRoutes } from './admin/log-level.ts';
 import { upgradeRoutes } from './admin/upgrade.ts';
@@ -90,6 +91,7 @@ export const routes: readonly Route[] = [
   ...recoverRoutes,
   ...shardRoutes,
   ...sizeRoutes,
+  usageRoute,
   ...diagnosticsRoutes,
   ...logLevelRoutes,
   ...upgradeRoutes,

@@ -156,6 +156,9 @@ export class Listener {
         await response.stream?.[Symbol.asyncIterator]().return?.();
         throw ctx.denied;
       }
+      // A subscription mostly waits.
+      if (response.contentType === eventStreamType || ctx.permission === 'changes:read')
+        ctx.usage = undefined;
       const sending = this.#send(ctx, response);
       if (sending !== undefined) await sending;
       status = response.status;

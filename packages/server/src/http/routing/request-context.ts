@@ -109,6 +109,7 @@ export class RequestContext implements Caller, ClientRequest {
   principal: Principal = anonymous;
   /** The permission that the route requires. Set once it has been granted. */
   permission: Permission | undefined;
+  usage: ClientRequest['usage'];
   /** See `takeTurn`. */
   endTurn: (() => void) | undefined;
   /** The operator's signed request, once its signature has been verified. */

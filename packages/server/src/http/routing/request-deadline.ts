@@ -1,4 +1,5 @@
 import type { BugBoundary } from '@themisdb/base';
+import { limitsOf } from '@themisdb/catalog';
 import type { Owner, Permission } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { Services } from '../../requests/services.ts';
@@ -107,7 +108,16 @@ export class RequestDeadline {
     // One request can run many statements in one transaction. A long poll of the change feed has none.
     const tokenLimits =
       request.permission === 'changes:read' ? undefined : database.tokenLimitsOf(request);
-    return Math.min(config.limits.requestTimeoutMs, tokenLimits?.tokenTransactionMs ?? Infinity);
+    // Queries apply the limit of their namespace themselves, to each statement.
+    const limits =
+      request.permission === 'entity:read'
+        ? limitsOf(database.store.catalog(), request.namespace)
+        : undefined;
+    return Math.min(
+      config.limits.requestTimeoutMs,
+      tokenLimits?.tokenTransactionMs ?? Infinity,
+      limits?.runtimeMsMax ?? Infinity,
+    );
   }
 
   #readTimeout(): number {

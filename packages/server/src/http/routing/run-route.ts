@@ -13,6 +13,7 @@ import {
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, idempotencyToken, isFarAhead, revealsState } from '@themisdb/storage';
 import {
+  admitToNamespace,
   audited,
   auditOperation,
   authorize,
@@ -40,6 +41,17 @@ import type { Route, RouteInput } from './route.ts';
 import { RoutedRequest } from './routed-request.ts';
 import { isDryRun, mustBeSigned, requiresSignature } from './signed.ts';
 
+/** The routes with these permissions count towards the limit of a namespace. Those for stopping an abuse do not. */
+const ofNamespace: ReadonlySet<Permission> = new Set([
+  'entity:read',
+  'entity:write',
+  'query:run',
+  'collection:read',
+  'collection:manage',
+  'transaction:use',
+  'changes:read',
+]);
+
 type Input = RouteInput<never, never>;
 
 /**
@@ -65,6 +77,7 @@ export async function runRoute(
   }
   const authorizing = authorize(ctx, permission, route.isAlwaysServed);
   if (authorizing !== undefined) await authorizing;
+  if (ofNamespace.has(permission) && !freesResources(route)) admitToNamespace(ctx);
   const isBrowser = permission !== 'public' && ctx.services.database.isBrowser(ctx);
   if (isBrowser) mustBeForBrowsers(route);
   const needsSlot = isBrowser && !freesResources(route);

@@ -3,6 +3,7 @@ import { isName } from '@themisdb/protocol';
 import {
   databaseEntryName,
   databaseNameOf,
+  isDeepEqual,
   namespaceOfDatabase,
   type CollectionSpec,
   type SqlDatabase,
@@ -15,6 +16,7 @@ import {
   embeddedCaller,
   everyCollection,
   mustBeAllowed,
+  mustManageLimits,
   Session,
   systemNamespace,
 } from '@themisdb/database';
@@ -32,6 +34,7 @@ import {
 } from '../../system-catalog/databases.ts';
 import { checkedOptions, mustBeDefaultStorage } from '../tables/options.ts';
 import { mustGiveTo, tryOwner } from '../access/owners.ts';
+import { limitsAfter } from './database-limits.ts';
 
 // CREATE, ALTER and DROP DATABASE. See system-catalog/databases.ts.
 
@@ -77,11 +80,6 @@ function propertiesOf(given: ReadonlyMap<string, string>): SqlDatabase {
   const encoding = given.get('encoding') ?? 'true';
   if (!isUtf8Name(encoding) && encoding !== '6' && encoding !== 'true')
     throw unsupported('an encoding other than UTF8', 'Leave the option out.');
-  if (!/^(-1|true)$/.test(given.get('connection_limit') ?? 'true'))
-    throw unsupported(
-      'CONNECTION LIMIT',
-      'Limit the connections in the configuration of the server, or in a pool.',
-    );
   if (given.get('tablespace') !== 'true') mustBeDefaultStorage(given.get('tablespace'));
   return {
     ...(given.has('is_template') && { isTemplate: isOn(given.get('is_template')) }),
@@ -89,6 +87,12 @@ function propertiesOf(given: ReadonlyMap<string, string>): SqlDatabase {
       refusesConnections: !isOn(given.get('allow_connections')),
     }),
   };
+}
+
+/** A tenant must not change its limits, not even through code that an administrator runs. @throws 42501 */
+function mustSetLimits({ session: { caller, privileges }, scope }: Ddl): void {
+  mustManageLimits(caller, privileges.isAllowed);
+  scope.roles.mustRunTrustedCode();
 }
 
 /** Returns the name of the caller's role if it needs CREATEDB to create a database, and has it. */
@@ -123,7 +127,9 @@ export async function createDatabase(
       : new Session(database, embeddedCaller(namespace, backgroundWorker, caller.signal));
   const { store } = database;
   const given = checkedOptions(options, 'CREATE DATABASE');
-  const properties = propertiesOf(given);
+  const limits = limitsAfter(undefined, given);
+  if (limits !== undefined) mustSetLimits(ddl);
+  const properties = { ...propertiesOf(given), ...(limits && { limits }) };
   const duplicate = (): Error => sqlError('42P04', `database "${dbname}" already exists`);
   if (exists(session) || builtInTemplates.includes(dbname!)) throw duplicate();
   // The owner of the database could drop whatever those users store in it.
@@ -208,13 +214,19 @@ export async function changeDatabase(
 }
 
 export function alterDatabase({ dbname, options }: pg.AlterDatabaseStmt, ddl: Ddl): Promise<void> {
-  const properties = propertiesOf(checkedOptions(options, 'ALTER DATABASE'));
+  const given = checkedOptions(options, 'ALTER DATABASE');
+  const properties = propertiesOf(given);
   if (
     properties.refusesConnections === true &&
     namespaceOfDatabase(dbname!) === ddl.session.namespace
   )
     throw sqlError('22023', 'cannot disallow connections for current database');
-  return changeDatabase(dbname!, ddl, () => properties);
+  return changeDatabase(dbname!, ddl, (before) => {
+    const limits = limitsAfter(before.limits, given);
+    if (isDeepEqual(limits, before.limits)) return properties;
+    mustSetLimits(ddl);
+    return { ...properties, limits };
+  });
 }
 
 const settingsMax = 100;
@@ -263,6 +275,7 @@ export async function dropDatabase(
     databaseOf(database.store.catalog(), namespace).isTemplate === true
   )
     throw sqlError('42809', 'cannot drop a template database');
+  if (databaseOf(database.store.catalog(), namespace).limits !== undefined) mustSetLimits(ddl);
   await awaitUnused(namespace, optionsOf(options).has('force'), ddl);
   if (exists(session))
     await ddl.scope.audited([{ namespace, operation: 'drop' }], () =>

@@ -197,6 +197,7 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   const { relation, idxname, accessMethod, if_not_exists, concurrent } = create;
   const table = ddl.target(relation!, ['table', 'materialized view'])!;
   mustBeDefaultStorage(create.tableSpace);
+  ddl.session.database.diskLimits.mustHaveRoom(ddl.session.caller);
   if (create.indexParams!.length > 32)
     throw sqlError('54011', 'cannot use more than 32 columns in an index');
   if (

@@ -37,8 +37,10 @@ const accepted = {
   ttl: 'expire_after',
   hnsw: 'm ef_construction',
   'CREATE DATABASE': `colocation? owner template encoding strategy locale lc_collate lc_ctype builtin_locale icu_locale
-    icu_rules locale_provider collation_version tablespace allow_connections connection_limit is_template oid`,
-  'ALTER DATABASE': 'tablespace allow_connections? connection_limit is_template?',
+    icu_rules locale_provider collation_version tablespace allow_connections connection_limit is_template oid
+    disk_limit request_limit runtime_limit`,
+  'ALTER DATABASE':
+    'tablespace allow_connections? connection_limit is_template? disk_limit request_limit runtime_limit',
   EXPLAIN:
     'analyze? verbose? costs? settings? generic_plan? buffers? serialize wal? timing? summary? memory? format',
 } as const;

@@ -151,7 +151,7 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
       spcowner: ownerOid,
     })),
   pg_database: (catalog) =>
-    visibleDatabases(catalog).map(({ oid, name, isTemplate, refusesConnections }) => ({
+    visibleDatabases(catalog).map(({ oid, name, isTemplate, refusesConnections, limits }) => ({
       oid,
       datname: name,
       datdba: ownerOidOf(entryOfDatabase(name, catalog), catalog),
@@ -160,7 +160,7 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
       datlocprovider: 'c',
       datistemplate: isTemplate,
       datallowconn: refusesConnections !== true,
-      datconnlimit: -1,
+      datconnlimit: limits?.connectionsMax ?? -1,
       dattablespace: tablespaceOid,
       datcollate: 'C',
       datctype: 'C',

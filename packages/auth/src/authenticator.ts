@@ -1,6 +1,7 @@
 import { hasCode, type Env } from '@themisdb/base';
 import { anonymous, unrestricted, type Principal } from '@themisdb/database';
 import { ApiTokenMethod } from './methods/api-token.ts';
+import { GroupUsers, type GroupOptions } from './methods/group-users.ts';
 import { unauthenticated, type AuthMethod, type Credential } from './methods/method.ts';
 import { OidcMethod } from './methods/oidc.ts';
 import { OidcVerifier, type OidcOptions } from './methods/oidc-verifier.ts';
@@ -14,7 +15,7 @@ export interface AuthenticatorOptions extends PasswordOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly state: AuthState;
   /** The issuer for single sign-on, if any. */
-  readonly oidc?: OidcOptions | undefined;
+  readonly oidc?: (OidcOptions & GroupOptions) | undefined;
 }
 
 /**
@@ -37,7 +38,7 @@ export class Authenticator {
     this.#password = new PasswordMethod(state, env.clock, options);
     // `ApiTokenMethod` rejects every bearer token that it does not know, so OIDC comes first.
     this.#methods = [
-      ...(oidc === undefined ? [] : [new OidcMethod(state, new OidcVerifier(oidc, env))]),
+      ...(oidc === undefined ? [] : [new OidcMethod(state, new OidcVerifier(oidc, env), new GroupUsers(state, env.clock, oidc))]),
       new ApiTokenMethod(state, env.clock),
       this.#password,
     ];

@@ -4,6 +4,8 @@ export { AuditHeads } from './audit/audit-heads.ts';
 export { AuditLog, auditEvents, type AuditEvent, type AuditDetails } from './audit/audit-log.ts';
 export { MemoryFile } from './audit/memory-file.ts';
 export { Authenticator, type AuthenticatorOptions } from './authenticator.ts';
+export { parseGroupRule } from './methods/group-roles.ts';
+export { ssoUserName } from './methods/group-users.ts';
 export { LoginThrottle } from './methods/login-throttle.ts';
 export type { Credential } from './methods/method.ts';
 export { makePassword } from './methods/password-hash.ts';

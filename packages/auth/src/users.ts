@@ -178,6 +178,11 @@ export class Users {
     return this.#changeFor(caller, async (change) => {
       const user = mustUser(change, name);
       mustKnowRoles(change, grants);
+      if (grants !== undefined && user.sso !== undefined && user.password === undefined)
+        throw themisError('INVALID_FIELD', {
+          message: `the roles of ${name} follow the groups of single sign-on; change those, or the setting oidc.groups`,
+          details: { path: ['grants'] },
+        });
       const passwordEndsMs = user.sql?.hasValidUntil === true ? user.passwordEndsMs : undefined;
       const next = {
         ...user,

@@ -21,6 +21,10 @@ export interface VerifiedToken {
   /** The time from which the token is no longer accepted. */
   readonly endsMs: number;
   readonly person: Person;
+  /** The claim `sub`, or else the name. */
+  readonly subject: string;
+  /** Orders the tokens of a user. Without the claim `iat`, the expiry does. */
+  readonly issuedMs: number;
 }
 
 /** Asymmetric algorithms only: with HMAC, anyone who knows the issuer's public key could forge a token. */
@@ -35,8 +39,8 @@ const cacheMs = 60_000;
 const cachedMax = 2000;
 
 /**
- * Verifies the access tokens of one OpenID Connect issuer. A token only identifies a user; it grants no
- * permissions.
+ * Verifies the access tokens of one OpenID Connect issuer. A token identifies a user. Only `GroupUsers` derives
+ * permissions from it.
  */
 export class OidcVerifier {
   readonly #config: OidcOptions;
@@ -86,8 +90,10 @@ export class OidcVerifier {
     if (missing !== undefined) throw refused(`it lacks the claim ${missing}`);
     const untilMs = Math.min(payload.exp! * 1000, this.#env.clock.nowMs() + cacheMs);
     const endsMs = (payload.exp! + clockToleranceSeconds) * 1000;
-    const verified = { name, person: personWith(claims), endsMs };
-    this.#known.set(token, { ...verified, untilMs });
+    const issuedMs = (payload.iat ?? payload.exp!) * 1000;
+    const subject = String(payload.sub ?? name);
+    const verified = { name, person: personWith(claims), subject, issuedMs, endsMs, untilMs };
+    this.#known.set(token, verified);
     return verified;
   }
 

@@ -1,6 +1,8 @@
+import { andThen } from '@themisdb/base';
 import type { Principal } from '@themisdb/database';
 import type { AuthState } from '../state/auth-state.ts';
 import { passwordIdOf } from '../state/token.ts';
+import type { GroupUsers } from './group-users.ts';
 import { unauthenticated, type AuthMethod, type Credential } from './method.ts';
 import type { OidcVerifier, VerifiedToken } from './oidc-verifier.ts';
 
@@ -10,8 +12,10 @@ const noPasswordId = passwordIdOf(undefined);
 export class OidcMethod implements AuthMethod {
   readonly #state: AuthState;
   readonly #verifier: OidcVerifier;
+  readonly #groups: GroupUsers;
 
-  constructor(state: AuthState, verifier: OidcVerifier) {
+  constructor(state: AuthState, verifier: OidcVerifier, groups: GroupUsers) {
+    this.#groups = groups;
     this.#state = state;
     this.#verifier = verifier;
   }
@@ -19,19 +23,23 @@ export class OidcMethod implements AuthMethod {
   authenticate(credential: Credential): Principal | Promise<Principal> | undefined {
     // A JWT contains dots; the cluster's own tokens never do.
     if (credential.type !== 'bearer' || !credential.token.includes('.')) return undefined;
-    const token = this.#verifier.verify(credential.token);
-    return 'name' in token ? this.#userOf(token) : token.then((one) => this.#userOf(one));
+    return andThen(this.#verifier.verify(credential.token), (token) => this.#userOf(token));
+  }
+
+  #userOf(token: VerifiedToken, hasCaughtUp = false): Principal | Promise<Principal> {
+    return andThen(this.#groups.follow(token), () => this.#principalOf(token, hasCaughtUp));
   }
 
   /** Accepts only users without a password, so that the issuer cannot impersonate a local user. */
-  #userOf(token: VerifiedToken, hasCaughtUp = false): Principal | Promise<Principal> {
+  #principalOf(token: VerifiedToken, hasCaughtUp: boolean): Principal | Promise<Principal> {
     const { name, endsMs, person } = token;
     const user = this.#state.snapshot.user(name);
-    if (user !== undefined && user.password === undefined && user.sql?.canLogIn !== false)
+    const hasLeft = user?.sso !== undefined && user.grants.length + (user.sql?.memberOf.length ?? 0) === 0;
+    if (user !== undefined && user.password === undefined && user.sql?.canLogIn !== false && !hasLeft)
       return { type: 'user', name, passwordId: noPasswordId, endsMs, person };
     if (!hasCaughtUp) return this.#state.catchUp().then(() => this.#userOf(token, true));
     throw unauthenticated(
-      `the token is valid, but ${JSON.stringify(name.slice(0, 128))} has no access by single sign-on; an administrator can grant it with: themisdb user add --oidc`,
+      `the token is valid, but ${JSON.stringify(name.slice(0, 128))} has no access by single sign-on; an administrator can map one of its groups in oidc.groups, or run: themisdb user add --oidc`,
     );
   }
 }

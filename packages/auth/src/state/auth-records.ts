@@ -28,6 +28,12 @@ export interface UserRecord {
   readonly leavesOpen?: boolean;
   /** An open server accepts a password that is easy to guess. It stops working once the server requires logins. */
   readonly hasCommonPassword?: boolean | undefined;
+  /** Set if single sign-on has created the user. Its roles then follow the mapped `groups` of its newest token. */
+  readonly sso?: {
+    readonly subject: string;
+    readonly groups: readonly string[];
+    readonly issuedMs: number;
+  };
   readonly createdMs: number;
 }
 
@@ -106,16 +112,18 @@ export function isFullAdmin({ role, namespaces, collections }: Grant): boolean {
   return role === 'admin' && collections === undefined && namespaces.includes(allNamespaces);
 }
 
+/** The attributes of a user that SQL has not changed. */
+export const plainRole: NonNullable<UserRecord['sql']> = {
+  canLogIn: true,
+  inherits: true,
+  bypassesRowSecurity: false,
+  memberOf: [],
+  settings: [],
+  isFromSql: false,
+};
+
 export function sqlRoleOf({ name, oid, grants, passwordEndsMs, sql }: UserRecord): SqlRole {
-  const plain = {
-    canLogIn: true,
-    inherits: true,
-    bypassesRowSecurity: false,
-    memberOf: [],
-    settings: [],
-    isFromSql: false,
-  };
-  return { name, oid, isSuperuser: grants.some(isFullAdmin), passwordEndsMs, ...(sql ?? plain) };
+  return { name, oid, isSuperuser: grants.some(isFullAdmin), passwordEndsMs, ...(sql ?? plainRole) };
 }
 
 /**

@@ -50,3 +50,12 @@ export function hasClaim(claims: string, wanted: string): boolean {
     (one) => `${name}=${typeof one === 'string' ? one : JSON.stringify(one)}` === wanted,
   );
 }
+
+/** Returns the texts in a claim. Unless a claim has the whole name, its dots lead into objects. */
+export function groupsIn(claims: string, name: string): string[] {
+  const all = parseExactly(claims);
+  let claim: unknown = all;
+  for (const step of Object.hasOwn(all, name) ? [name] : name.split('.'))
+    claim = typeof claim === 'object' ? (claim as Claims | null)?.[step] : undefined;
+  return [claim].flat().filter((each) => typeof each === 'string');
+}

@@ -1,3 +1,4 @@
+import { parseGroupRule } from '@themisdb/auth';
 import { themisError } from '@themisdb/protocol';
 import { isLoopbackHost } from './loopback.ts';
 import type { ServerConfig } from './server-config.ts';
@@ -45,6 +46,8 @@ export function checkExternalUrls({
     throw invalid(
       `oidc.require: ${JSON.stringify(claim)} must be claim=value, such as scope=themisdb`,
     );
+  for (const rule of oidc.groups) parseGroupRule(rule);
+  if (oidc.groups.length > 0 && oidc.issuer === '') throw invalid('oidc.groups needs oidc.issuer');
   if (certs !== '' && isPlainOverNetwork(cluster.metadata))
     throw invalid(
       'cluster.metadata: with certs, a store on another machine needs TLS: use etcds://, or postgres://…?sslmode=verify-full',

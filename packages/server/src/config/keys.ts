@@ -144,6 +144,17 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Additional claims that every access token must have, as `claim=value`: for example `scope=themisdb`, or `amr=mfa` to require a second factor.',
   },
+  'oidc.groups': {
+    type: 'texts',
+    default: [],
+    summary:
+      'The groups that grant a role, as `group=role@namespace`, or as `group=role` for a role of SQL. Their members become users at their first request.',
+  },
+  'oidc.groupsClaim': {
+    type: 'text',
+    default: 'groups',
+    summary: 'Claim that lists the groups, such as `cognito:groups` or `realm_access.roles`.',
+  },
   'audit.operations': {
     type: 'texts',
     default: [],

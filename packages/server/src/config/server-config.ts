@@ -78,6 +78,8 @@ export interface OidcConfig {
   readonly audience: string;
   readonly nameClaim: string;
   readonly require: readonly string[];
+  readonly groupsClaim: string;
+  readonly groups: readonly string[];
 }
 
 /** The location of backups, and the secrets for it. Each setting is empty if it is not given. */

@@ -910,7 +910,7 @@ function makeServices(
     state: access,
     passwordCost: limits.passwordCost,
     throttle: loginThrottle,
-    oidc: hasIssuer ? { ...config.oidc, isSafeUrl } : undefined,
+    oidc: hasIssuer ? { ...config.oidc, isSafeUrl, recordChange: (details) => audit.record('ACCESS_CHANGED', details) } : undefined,
     onLogin: ({ succeeded, ...facts }) => audit.count(succeeded ? 'LOGIN' : 'LOGIN_FAILED', facts),
   });
   const users = new Users(access, env.clock, {

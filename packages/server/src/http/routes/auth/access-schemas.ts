@@ -1,3 +1,4 @@
+import { ssoUserName } from '@themisdb/auth';
 import { allNamespaces, roles, type Grant } from '@themisdb/database';
 import { isName } from '@themisdb/protocol';
 import { z } from 'zod';
@@ -42,7 +43,7 @@ export const grant: z.ZodType<Grant> = z
 export const userName: z.ZodString = z
   .string()
   .regex(
-    /^[\w-][!-~]{0,254}$/,
+    ssoUserName,
     'expected 1 to 255 ASCII characters without spaces, a letter, digit, _ or - first',
   )
   .meta({

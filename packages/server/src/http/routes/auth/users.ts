@@ -17,6 +17,7 @@ const user = z
   .object({
     name: z.string(),
     oidc: z.boolean().optional(),
+    groups: z.array(z.string()).optional().meta({ description: 'The mapped groups of single sign-on, if the roles follow them.' }),
     can_log_in: z.boolean().optional().meta({ description: 'False for a role with NOLOGIN.' }),
     member_of: z
       .array(z.string())
@@ -232,11 +233,12 @@ interface UserBody {
 
 function userBody(
   services: Services,
-  { name, password: hash, passwordEndsMs, grants, createdMs, sql }: UserRecord,
+  { name, password: hash, passwordEndsMs, grants, createdMs, sql, sso }: UserRecord,
 ): UserBody {
   return {
     name,
     ...(sql?.canLogIn === false ? { can_log_in: false } : hash === undefined && { oidc: true }),
+    ...(sso && hash === undefined && { groups: sso.groups }),
     ...(sql && { member_of: sql.memberOf }),
     ...(passwordEndsMs !== undefined && { password_expires: timeOf(passwordEndsMs) }),
     grants: shownGrants(services, grants),

@@ -1,0 +1,98 @@
+// Roles that follow the groups of single sign-on.
+import { startTestIssuer } from '@themisdb/testing/oidc-issuer';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { makeConfig } from '../config/config.ts';
+import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
+import { startTestServer } from '../testing/test-server.ts';
+
+const { issuer, tokenWith, close } = await startTestIssuer();
+afterAll(close);
+
+const password = 'correct horse';
+const root = { authorization: `Basic ${btoa(`root:${password}`)}` };
+const oidc = { 'oidc.issuer': issuer, 'oidc.audience': 'themis' };
+
+async function start(flags: Readonly<Record<string, string>> = {}) {
+  const server = await startTestServer({
+    ...oidc,
+    'limits.passwordCost': 10,
+    'oidc.groups': 'staff=viewer@default,cn=Chief Doctors=editor@default,dba=admin@*,nurses=nurse',
+    ...flags,
+  });
+  onTestFinished(() => server.stop());
+  const grants = [{ role: 'admin', namespaces: ['*'] }];
+  await server.send('POST', '/api/admin/users', { json: { name: 'root', password, grants } });
+  const admin = await connectSql(server.running.port, { user: 'root', password });
+  onTestFinished(() => admin.end());
+  await admin.query('CREATE TABLE t (id int); CREATE ROLE nurse; GRANT INSERT ON t TO nurse');
+  const status = async (claims: object, query = 'SELECT * FROM t'): Promise<number> => {
+    const headers = { authorization: `Bearer ${await tokenWith(claims)}` };
+    return (await server.send('POST', '/query/sql', { json: { query }, headers })).status;
+  };
+  const users = async (): Promise<{ name: string }[]> =>
+    (await server.send('GET', '/api/admin/users', { headers: root })).json.users;
+  return { server, status, users };
+}
+
+const insert = 'INSERT INTO t VALUES (1)';
+
+test('only a mapped group creates a user and grants a role', async () => {
+  const { server, status, users } = await start();
+  for (const groups of [undefined, [], ['admin', 'editor', 'nurse', 'Staff'], { staff: true }, 'staff dba'])
+    expect(await status({ groups })).toBe(401);
+  expect((await users()).map(({ name }) => name).toSorted()).toEqual(['nurse', 'root']);
+  const first = [1, 2, 3].map(() => status({ groups: ['staff', 'admin'] }));
+  expect(await Promise.all(first)).toEqual([200, 200, 200]);
+  expect(await status({ groups: 'staff' }, insert)).toBe(403);
+  expect(await status({ sub: 'ben', groups: ['cn=Chief Doctors'] }, insert)).toBe(200);
+  expect(await status({ sub: 'cleo', groups: ['nurses'] }, insert)).toBe(200);
+  expect(await status({ sub: 'cleo', groups: ['nurses'] })).toBe(403);
+  expect(await users()).toContainEqual(
+    expect.objectContaining({
+      name: 'anna',
+      groups: ['staff'],
+      grants: [{ role: 'viewer', namespaces: ['default'] }],
+    }),
+  );
+  const { lines } = (await server.send('GET', '/api/admin/audit', { headers: root })).json;
+  expect(lines.filter((line: string) => /ACCESS_CHANGED.*single sign-on.*anna/.test(line))).toHaveLength(1);
+});
+
+test('the newest token decides, also for open connections', async () => {
+  const { server, status } = await start();
+  const iat = Math.floor(Date.now() / 1000) - 100;
+  const before = { iat, groups: ['staff', 'cn=Chief Doctors', 'nurses'] };
+  const client = await connectSql(server.running.port, { user: 'token', password: await tokenWith(before) });
+  onTestFinished(() => client.end());
+  expect(await outcomeOf(client.query(insert))).toBe('ok');
+  expect(await status({ iat: iat + 1, groups: ['staff'] })).toBe(200);
+  expect(await status(before, insert)).toBe(403);
+  expect(await outcomeOf(client.query(insert))).toBe('42501');
+  expect(await status({ iat: iat + 2, groups: [] })).toBe(401);
+  expect(await status(before)).toBe(401);
+  expect(await status({ ...before, iat: iat + 3 }, insert)).toBe(200);
+});
+
+test('groups neither change nor impersonate another user', async () => {
+  const { server, status } = await start({ 'oidc.nameClaim': 'login' });
+  const json = { name: 'ben', oidc: true, grants: [{ role: 'viewer', namespaces: ['default'] }] };
+  await server.send('POST', '/api/admin/users', { json, headers: root });
+  expect(await status({ login: 'ben', groups: ['dba'] }, insert)).toBe(403);
+  for (const login of ['root', 'nurse', 'postgres', 'pg_database_owner', 'public', 'a b'])
+    expect(await status({ login, groups: ['staff'] })).toBe(401);
+  expect(await status({ login: 'anna', groups: ['dba'] })).toBe(200);
+  expect(await status({ login: 'anna', sub: 'successor', groups: ['staff'] })).toBe(401);
+  const change = await server.send('PATCH', '/api/admin/users/anna', { json: { grants: [] }, headers: root });
+  expect(change.json.error.message).toContain('follow the groups');
+});
+
+test('the claim can be nested', async () => {
+  const { status } = await start({ 'oidc.groupsClaim': 'realm_access.roles' });
+  expect(await status({ groups: ['staff'] })).toBe(401);
+  expect(await status({ realm_access: { roles: ['staff'] } })).toBe(200);
+});
+
+test.each(['staff', 'dba=admin', '=viewer@nord', 'staff=viewer@', 'staff=viewer@no good'])(
+  'the rule %s is refused',
+  (rule) => expect(() => makeConfig({ ...oidc, 'oidc.groups': rule })).toThrow('oidc.groups'),
+);

@@ -30,6 +30,8 @@ export interface RestoreRequest {
   readonly collection?: string | undefined;
   /** The new name of the collection or namespace. */
   readonly as?: string | undefined;
+  /** Whether the restored namespace takes the place of the existing one. */
+  readonly replace?: boolean | undefined;
   /** The point in time. Default: the latest. */
   readonly to_ms?: number | undefined;
   /** Whether to restore collections of which a partial backup may lack rows. */

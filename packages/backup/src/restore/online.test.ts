@@ -1,3 +1,4 @@
+import { limitsOf } from '@themisdb/catalog';
 import { KeyManager } from '@themisdb/database';
 import { testRootKeys, withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { tokensEnd } from '@themisdb/sharding';
@@ -340,3 +341,63 @@ test("a tenant's restored copy ends with its keys", async () => {
     await expect(copy.rows('TABLE u')).rejects.toThrow('were destroyed');
   });
 });
+
+test('a namespace is replaced in one commit, or not at all', () =>
+  withDatabase({ shards: 2 }, async (live) => {
+    const sql = new TestSql(live.open);
+    const { store } = live.open;
+    const graphOver = (collection: string) => ({
+      name: 'g',
+      edgeDefinitions: [{ collection, from: ['docs'], to: ['docs'] }],
+    });
+    await fill(live, 'docs', 3);
+    for (const name of ['knows', 'likes']) await live.database.createCollection({ name, type: 'edge' });
+    await store.createGraph('default', graphOver('knows'));
+    await sql.rows(
+      'CREATE TABLE a (id serial PRIMARY KEY, b int)',
+      'CREATE TABLE b (id int PRIMARY KEY, a int REFERENCES a)',
+      'ALTER TABLE a ADD FOREIGN KEY (b) REFERENCES b',
+      'CREATE VIEW v AS SELECT count(*)::int FROM a',
+      'INSERT INTO a DEFAULT VALUES',
+      'INSERT INTO b VALUES (1, 1)',
+    );
+    const parts = await takeBackup(live);
+    await store.dropGraph('default', 'g');
+    await store.createGraph('default', graphOver('likes'));
+    await live.database.query('FOR d IN docs REMOVE d IN docs').all();
+    await sql.rows(
+      'INSERT INTO a DEFAULT VALUES',
+      'CREATE TABLE later (a int REFERENCES a)',
+      'ALTER DATABASE postgres request_limit 7',
+    );
+    const state = async () => [await sql.rows('SELECT * FROM v'), await sumOf(live, 'docs')];
+    const before = await state();
+    const savedIds: number[] = [];
+    const run = (onProgress?: () => void) =>
+      restoreIntoRunning(live, parts, { namespace: 'default', replace: true }, { savedIds, onProgress });
+    await expect(
+      run(() => {
+        throw new Error('crash');
+      }),
+    ).rejects.toThrow('crash');
+    expect(await state()).toEqual(before);
+    await sql.rows('INSERT INTO later VALUES (2)');
+
+    let meanwhile: Promise<unknown> | undefined;
+    await run(() => void (meanwhile ??= state()));
+    expect(await meanwhile).toEqual(before);
+    expect(await state()).toEqual([await sql.rows('SELECT 1'), 6]);
+    const catalog = store.catalog();
+    expect(catalog.find('default', 'later')).toBeUndefined();
+    expect(catalog.graphs('default')).toMatchObject([graphOver('knows')]);
+    expect(limitsOf(catalog, 'default')).toEqual({ requestsPerSecond: 7 });
+    await expect(sql.rows('INSERT INTO b VALUES (2, 99)')).rejects.toThrow('foreign key');
+    // A resumed attempt finds that the first one has committed.
+    await sql.rows('INSERT INTO a DEFAULT VALUES');
+    await run();
+    expect(await sql.rows('SELECT * FROM v')).toEqual(await sql.rows('SELECT 2'));
+    const copy = await restoreBackup(live.env, await takeBackup(live, parts));
+    expect(await sumOf(copy, 'docs')).toBe(6);
+    expect(limitsOf(copy.open.store.catalog(), 'default')).toEqual({ requestsPerSecond: 7 });
+    await copy.open.close();
+  }));

@@ -1,7 +1,8 @@
 // Restore and point-in-time recovery, into a running database or a new one. The leader of shard 1 runs it.
 //
 // 1. Read the headers of all parts. They give the collections at the target time, and their earlier definitions.
-// 2. Begin a schema transaction, and stage those collections as hidden ones.
+// 2. Begin a schema transaction, and stage those collections as hidden ones. To replace a namespace, the transaction first
+//    drops its collections, so their writers wait from here on.
 // 3. Fill them from the full part. Its run files are staged on the shards that own their keys, and linked. Then replay
 //    the changes in the incremental parts up to the target time.
 // 4. Build the indexes that could not be maintained meanwhile, and add the foreign keys.
@@ -14,7 +15,7 @@
 // Invariants:
 // R1. Clients see all restored collections with all their rows, or none.
 // R2. No change after the target time is applied.
-// R3. A restore never changes a collection that it has not created.
+// R3. A restore never changes a collection that it has not created, except that it drops those which it replaces, at the commit point.
 // R4. Rows come back as they were stored. A hidden collection has no rules, so no default or check applies to them.
 
 import { assert, hasCode, type ValueObject } from '@themisdb/base';
@@ -49,6 +50,7 @@ import {
 import { CollectionSink, UsersSink } from './sinks.ts';
 import { Timeline } from './timeline.ts';
 import { restoreForeignKey, unvalidatedKeys } from './foreign-keys.ts';
+import { dropContents, dropOtherNamed } from './replace.ts';
 import { withNewOids } from './restored-oids.ts';
 
 export interface RestoreOptions {
@@ -143,6 +145,8 @@ class Restore {
     let ids = selected.length === 0 ? [] : await this.#publishedIds();
     if (ids === undefined) ids = await this.#createCollections(selected);
     else await this.#readParts();
+    if (this.#replaced !== undefined)
+      await dropOtherNamed(this.#database.store, this.#replaced, this.#timeline.named);
     await this.#createNamed();
     let count = 0;
     for (const [n, each] of selected.entries()) {
@@ -184,6 +188,11 @@ class Restore {
     });
   }
 
+  get #replaced(): string | undefined {
+    const { request } = this.#options;
+    return request?.replace === true ? request.namespace : undefined;
+  }
+
   /** Returns the saved ids if the attempt that saved them has committed. */
   async #publishedIds(): Promise<readonly number[] | undefined> {
     const ids = this.#options.online?.savedIds;
@@ -198,14 +207,16 @@ class Restore {
   #createCollections(selected: readonly Selected[]): Promise<number[]> {
     const { store } = this.#database;
     const { signal, online } = this.#options;
-    const checkNames = (): void =>
-      selected.forEach(({ namespace, spec }) =>
-        mustBeVacant(store.catalog(), namespace, spec.name),
-      );
+    const replaced = this.#replaced;
+    const checkNames = (): void => {
+      for (const { namespace, spec } of replaced === undefined ? selected : [])
+        mustBeVacant(store.catalog(), namespace, spec.name);
+    };
     checkNames();
     return inSchemaTransaction(this.#database, { signal }, async (statement) => {
       const targets = await statement(async (schema) => {
         const staged = selected.map((each) => this.#staged(each));
+        if (replaced !== undefined) await dropContents(schema, replaced);
         const isWhole = this.#options.request?.collection === undefined;
         return await schema.stageCollections(
           isWhole

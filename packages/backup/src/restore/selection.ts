@@ -42,12 +42,19 @@ export function usedNamespace(
 
 /**
  * Checks a request as far as is possible without reading the backup.
- * @throws COLLECTION_EXISTS
+ * @throws COLLECTION_EXISTS, INVALID_FIELD
  */
 export function checkRestore(
   catalog: Catalog,
-  { namespace, collection, as }: RestoreRequest,
+  { namespace, collection, as, replace }: RestoreRequest,
 ): void {
+  if (replace === true) {
+    if (namespace !== undefined && (collection ?? as) === undefined) return;
+    throw themisError('INVALID_FIELD', {
+      message: 'replace needs a namespace, and cannot be combined with collection or as',
+      details: { path: ['replace'] },
+    });
+  }
   if (namespace !== undefined && collection !== undefined) {
     const name = storedNameOf(as ?? collection, (each) => catalog.find(namespace, each));
     mustName(collection === '' || as === '' ? '' : name, 'collection');
@@ -58,7 +65,7 @@ export function checkRestore(
   const way =
     namespace === undefined
       ? 'a whole backup can be restored only into an empty cluster'
-      : 'restore it under another name, or restore single collections';
+      : 'restore it under another name, restore single collections, or ask to replace it';
   throw themisError('COLLECTION_EXISTS', {
     message: `namespace "${used}" already has collections, and a restore never overwrites one; ${way}`,
     details: { namespace: used },

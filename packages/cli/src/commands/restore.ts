@@ -25,6 +25,7 @@ interface RestoreFlags extends TargetFlags {
   readonly collection?: string;
   readonly namespace?: string;
   readonly as?: string;
+  readonly replace?: boolean;
   readonly all: boolean;
   readonly partial?: boolean;
   readonly data: string;
@@ -44,6 +45,7 @@ export const setupRestore: Setup = (command, terminal) => {
       'namespace to restore; with --collection, the namespace that contains the collection',
     )
     .option('--as <name>', 'new name of the restored collection or namespace')
+    .option('--replace', 'with --namespace: drop what the namespace has now, as the restored state appears')
     .option('--all', 'restore all namespaces and users into the running, empty cluster', false)
     .option('--partial', 'accept a backup that lacks the rows of unavailable shards')
     .option(
@@ -59,7 +61,7 @@ export const setupRestore: Setup = (command, terminal) => {
     .addHelpText(
       'after',
       `
-Without a target, the running cluster restores from its setting backup.target, and never overwrites a collection.
+Without a target, the running cluster restores from its setting backup.target, and overwrites nothing without --replace.
 With a folder or s3://bucket/prefix as the target, this command writes a new data folder for a server. The target
 can also be a file downloaded from the web console. Except for such a file, all checksums are verified.
 
@@ -71,10 +73,12 @@ Examples:
     .action(async (target: string | undefined, flags: RestoreFlags) => {
       if (target !== undefined) {
         const reason = 'applies only to a restore into the running cluster; leave out the target';
-        refuseFlags(command, ['collection', 'namespace', 'as', 'all', 'url'], reason);
+        refuseFlags(command, ['collection', 'namespace', 'as', 'replace', 'all', 'url'], reason);
         return restoreIntoFolder(target, flags, terminal);
       }
       refuseFlags(command, ['data', 'shards', 'passphraseFile'], 'needs a target to restore from');
+      if (flags.replace === true)
+        refuseFlags(command, ['collection', 'as', 'all'], 'cannot be combined with --replace');
       if (flags.all)
         refuseFlags(command, ['collection', 'namespace', 'as'], 'cannot be combined with --all');
       else if ((flags.collection ?? flags.namespace) === undefined)
@@ -84,9 +88,9 @@ Examples:
 };
 
 function restoreIntoCluster(flags: RestoreFlags, terminal: Terminal): Promise<void> {
-  const { collection, as, to: to_ms, all, partial, source } = flags;
+  const { collection, as, replace, to: to_ms, all, partial, source } = flags;
   const namespace = all ? undefined : (flags.namespace ?? 'default');
-  const request: RestoreRequest = { namespace, collection, as, to_ms, partial, source };
+  const request: RestoreRequest = { namespace, collection, as, replace, to_ms, partial, source };
   return withClient({ ...flags, namespace: 'default' }, terminal, async (client) => {
     let isSubmitted = false;
     try {

@@ -197,7 +197,7 @@ export const backupJobRoutes: readonly Route[] = [
     audit: 'RESTORE_REQUESTED',
     summary: 'Restore a collection, a namespace or a whole backup into the running cluster.',
     description:
-      'A restore never overwrites a collection. Without `namespace`, it restores all namespaces and the users into an empty cluster.',
+      'A restore overwrites nothing, unless `replace` is set. Without `namespace`, it restores all namespaces and the users into an empty cluster.',
     body: {
       schema: z
         .strictObject({
@@ -212,6 +212,9 @@ export const backupJobRoutes: readonly Route[] = [
             .max(512)
             .optional()
             .meta({ description: 'The new name of the collection or namespace.' }),
+          replace: z.boolean().optional().meta({
+            description: 'Whether the restored `namespace` takes the place of the existing one, in one commit.',
+          }),
           to_ms: time.optional().meta({
             description: 'The point in time, in milliseconds since 1970. Default: the latest.',
           }),

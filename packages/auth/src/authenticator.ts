@@ -38,7 +38,15 @@ export class Authenticator {
     this.#password = new PasswordMethod(state, env.clock, options);
     // `ApiTokenMethod` rejects every bearer token that it does not know, so OIDC comes first.
     this.#methods = [
-      ...(oidc === undefined ? [] : [new OidcMethod(state, new OidcVerifier(oidc, env), new GroupUsers(state, env.clock, oidc))]),
+      ...(oidc === undefined
+        ? []
+        : [
+            new OidcMethod(
+              state,
+              new OidcVerifier(oidc, env),
+              new GroupUsers(state, env.clock, oidc),
+            ),
+          ]),
       new ApiTokenMethod(state, env.clock),
       this.#password,
     ];

@@ -1,4 +1,6 @@
 export { entryOf, AuditCheck, type AuditEntry, type AuditHead } from './audit/audit-chain.ts';
+export { matchesFilter, type AuditFilter } from './audit/audit-filter.ts';
+export { RowAudit } from './audit/row-audit.ts';
 export { AuditForwarder } from './audit/audit-forwarder.ts';
 export { AuditHeads } from './audit/audit-heads.ts';
 export { AuditLog, auditEvents, type AuditEvent, type AuditDetails } from './audit/audit-log.ts';

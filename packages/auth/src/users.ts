@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { isThemisError, retentionNowMs, type Clock } from '@themisdb/base';
 import {
   allNamespaces,
@@ -22,7 +21,7 @@ import type { Authenticator } from './authenticator.ts';
 import { passwordHolder } from './state/claims.ts';
 import { unauthenticated } from './methods/method.ts';
 import type { AuthState } from './state/auth-state.ts';
-import type { AuthChange } from './state/auth-store.ts';
+import { ensureSecret, type AuthChange } from './state/auth-store.ts';
 import {
   isFullAdmin,
   type RoleRecord,
@@ -547,8 +546,7 @@ export class Users {
       await removeTokens(change, ({ expiresMs = Infinity }) => expiresMs <= expiredMs);
       await this.#makeRoom(change, record);
       await change.put(record);
-      if (!change.hasSecret)
-        await change.put({ type: 'secret', secret: randomBytes(32).toString('base64') });
+      await ensureSecret(change);
       return { text, record };
     });
   }

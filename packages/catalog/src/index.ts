@@ -92,6 +92,7 @@ export type {
   TriggerEvent,
   NamespaceLimits,
 } from './sql-definition.ts';
+export { hasAuditOption, isAudited, withAuditOption } from './audited-tables.ts';
 export { limitsOf } from './namespace-limits.ts';
 export {
   collectionNameOf,

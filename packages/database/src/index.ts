@@ -87,6 +87,7 @@ export {
   type DatabaseOptions,
   type DatabaseDeps,
 } from './session/open-database.ts';
+export type { ReadAudit, ReadTrail } from './access/audited-reader.ts';
 export { managesLimits, mustManageLimits } from './access/manage-limits.ts';
 export type { Cursors, Page } from './session/cursors.ts';
 export {

@@ -1,4 +1,10 @@
-export { AuditCheck, type AuditHead } from '@themisdb/auth';
+export {
+  AuditCheck,
+  entryOf,
+  matchesFilter,
+  type AuditFilter,
+  type AuditHead,
+} from '@themisdb/auth';
 export { makePassword } from '@themisdb/auth';
 export { loadConfig, makeConfig, type ConfigInput, type LoadedConfig } from './config/config.ts';
 export {

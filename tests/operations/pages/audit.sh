@@ -6,3 +6,6 @@ eventually prints LOGIN_FAILED themisdb audit show
 mkdir -p copy/of && cp -r data/audit copy/of
 run 1
 shows 'hash chain intact'
+send POST /query/sql '{"query": "CREATE TABLE patients (id int PRIMARY KEY) WITH (audit); INSERT INTO patients VALUES (4711); SELECT * FROM patients"}' -H 'X-Themis-Namespace: nord'
+run 2
+shows ROWS_READ

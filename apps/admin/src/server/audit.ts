@@ -24,6 +24,24 @@ export interface AuditSearch {
  * scans the whole log.
  */
 export function useAudit(filters: Readonly<Record<string, string>>): UseQueryResult<AuditSearch> {
-  const query = new URLSearchParams(Object.entries(filters).filter(([, value]) => value !== ''));
-  return useResponse(`/api/admin/audit/search?${query}`, { keepsLast: true });
+  return useResponse(`/api/admin/audit/search?${queryOf(filters)}`, { keepsLast: true });
+}
+
+export interface ClusterAudit {
+  readonly entries: readonly (AuditEntry & { readonly node: number })[];
+  readonly next?: string;
+  readonly events: readonly string[];
+  readonly nodes: readonly Pick<AuditSearch, 'node' | 'checked' | 'fault'>[];
+  readonly unreachable: readonly number[];
+}
+
+/** Like `useAudit`, for the logs of all nodes. */
+export function useClusterAudit(
+  filters: Readonly<Record<string, string>>,
+): UseQueryResult<ClusterAudit> {
+  return useResponse(`/api/admin/audit/cluster?${queryOf(filters)}`, { keepsLast: true });
+}
+
+function queryOf(filters: Readonly<Record<string, string>>): URLSearchParams {
+  return new URLSearchParams(Object.entries(filters).filter(([, value]) => value !== ''));
 }

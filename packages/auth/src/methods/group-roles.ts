@@ -34,7 +34,10 @@ export function rolesOfGroups(
     if (namespace === undefined) memberOf.add(role);
     else namespacesOf.set(role, (namespacesOf.get(role) ?? new Set<string>()).add(namespace));
   return {
-    grants: Array.from(namespacesOf, ([role, namespaces]) => ({ role, namespaces: [...namespaces] })),
+    grants: Array.from(namespacesOf, ([role, namespaces]) => ({
+      role,
+      namespaces: [...namespaces],
+    })),
     memberOf: [...memberOf],
   };
 }

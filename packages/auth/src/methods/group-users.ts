@@ -93,13 +93,16 @@ export class GroupUsers {
   #changed(token: VerifiedToken, snapshot: AuthSnapshot): UserRecord | undefined {
     const { name, person, issuedMs } = token;
     const old = snapshot.user(name);
-    if (old !== undefined && (old.sso === undefined || old.password !== undefined)) return undefined;
+    if (old !== undefined && (old.sso === undefined || old.password !== undefined))
+      return undefined;
     if (old !== undefined && old.sso!.subject !== token.subject)
       throw unauthenticated(
         `the user ${name} belongs to another subject of the issuer; an administrator can remove it with: themisdb user remove`,
       );
     const isOutdated = issuedMs < (old?.sso?.issuedMs ?? 0);
-    const given = isOutdated ? old!.sso!.groups : groupsIn(person.claims!, this.#options.groupsClaim);
+    const given = isOutdated
+      ? old!.sso!.groups
+      : groupsIn(person.claims!, this.#options.groupsClaim);
     const groups = given.filter((each) => this.#rules.some(({ group }) => group === each));
     const { grants, memberOf: mapped } = rolesOfGroups(this.#rules, groups);
     const isSqlRole = (role: string): boolean =>
@@ -111,7 +114,12 @@ export class GroupUsers {
     const isTaken = this.#rules.some((rule) => rule.namespace === undefined && rule.role === name);
     if (!ssoUserName.test(name) || reservedName.test(name) || isTaken)
       throw unauthenticated(`${JSON.stringify(name.slice(0, 128))} cannot be the name of a user`);
-    const user = old ?? { type: 'user', name, oid: snapshot.nextUserOid, createdMs: this.#clock.nowMs() };
+    const user = old ?? {
+      type: 'user',
+      name,
+      oid: snapshot.nextUserOid,
+      createdMs: this.#clock.nowMs(),
+    };
     return {
       ...user,
       grants,

@@ -34,8 +34,14 @@ export class OidcMethod implements AuthMethod {
   #principalOf(token: VerifiedToken, hasCaughtUp: boolean): Principal | Promise<Principal> {
     const { name, endsMs, person } = token;
     const user = this.#state.snapshot.user(name);
-    const hasLeft = user?.sso !== undefined && user.grants.length + (user.sql?.memberOf.length ?? 0) === 0;
-    if (user !== undefined && user.password === undefined && user.sql?.canLogIn !== false && !hasLeft)
+    const hasLeft =
+      user?.sso !== undefined && user.grants.length + (user.sql?.memberOf.length ?? 0) === 0;
+    if (
+      user !== undefined &&
+      user.password === undefined &&
+      user.sql?.canLogIn !== false &&
+      !hasLeft
+    )
       return { type: 'user', name, passwordId: noPasswordId, endsMs, person };
     if (!hasCaughtUp) return this.#state.catchUp().then(() => this.#userOf(token, true));
     throw unauthenticated(

@@ -84,7 +84,7 @@ export interface RoleRecord extends Role {
 }
 
 /**
- * The secret from which the encryption keys for browser storage are derived, stored under the key
+ * The secret from which the keys for browser storage and for the audit log's hashes are derived, stored under the key
  * `secret`.
  */
 export interface SecretRecord {
@@ -123,7 +123,13 @@ export const plainRole: NonNullable<UserRecord['sql']> = {
 };
 
 export function sqlRoleOf({ name, oid, grants, passwordEndsMs, sql }: UserRecord): SqlRole {
-  return { name, oid, isSuperuser: grants.some(isFullAdmin), passwordEndsMs, ...(sql ?? plainRole) };
+  return {
+    name,
+    oid,
+    isSuperuser: grants.some(isFullAdmin),
+    passwordEndsMs,
+    ...(sql ?? plainRole),
+  };
 }
 
 /**

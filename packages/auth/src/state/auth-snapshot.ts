@@ -160,6 +160,11 @@ export class AuthSnapshot {
     return this.#secret ?? oldest?.password ?? '';
   }
 
+  /** The key of the hashes of rows in the audit log. Undefined until the cluster has a secret. */
+  get auditKey(): string | undefined {
+    return this.#secret && createHmac('sha256', this.#secret).update('rows').digest('base64url');
+  }
+
   users(): readonly UserRecord[] {
     return [...this.#users.values()].map(({ record }) => record);
   }

@@ -4,7 +4,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type { RevocationRecord } from './auth-records.ts';
 import { AuthSnapshot } from './auth-snapshot.ts';
-import { AuthStore } from './auth-store.ts';
+import { AuthStore, ensureSecret } from './auth-store.ts';
 import { Fence, type FenceOptions } from './fence.ts';
 import { LoginActivity } from './login-activity.ts';
 import { SignedTokens } from './signed-tokens.ts';
@@ -134,6 +134,15 @@ export class AuthState {
   /** See `RoleDirectory`. */
   readonly isWithinLimits: Authorizer = (principal, request) =>
     this.#snapshot.isWithinLimits(principal, request) && this.signedTokens.hasSafeRole(principal);
+
+  /** Returns `AuthSnapshot.auditKey`, after creating the cluster's secret if there is none. */
+  async auditKey(): Promise<string> {
+    while (this.#snapshot.auditKey === undefined) {
+      await this.store.change(ensureSecret);
+      await this.catchUp();
+    }
+    return this.#snapshot.auditKey;
+  }
 
   /** Stops polling. */
   close(): void {

@@ -1,4 +1,4 @@
-import { createHmac } from 'node:crypto';
+import { createHmac, randomBytes } from 'node:crypto';
 import { objectFrom, type ValueObject } from '@themisdb/base';
 import {
   ensureSystemCollection,
@@ -250,6 +250,11 @@ export class AuthStore {
     if (transaction.readOnly) this.#known = { collectionId: collection.id, byKey };
     return Array.from(byKey.values(), ({ record }) => record);
   }
+}
+
+export async function ensureSecret(change: AuthChange): Promise<void> {
+  if (!change.hasSecret)
+    await change.put({ type: 'secret', secret: randomBytes(32).toString('base64') });
 }
 
 /** The roles that SQL creates on an open server, and their logins. */

@@ -351,7 +351,8 @@ test('a namespace is replaced in one commit, or not at all', () =>
       edgeDefinitions: [{ collection, from: ['docs'], to: ['docs'] }],
     });
     await fill(live, 'docs', 3);
-    for (const name of ['knows', 'likes']) await live.database.createCollection({ name, type: 'edge' });
+    for (const name of ['knows', 'likes'])
+      await live.database.createCollection({ name, type: 'edge' });
     await store.createGraph('default', graphOver('knows'));
     await sql.rows(
       'CREATE TABLE a (id serial PRIMARY KEY, b int)',
@@ -374,7 +375,12 @@ test('a namespace is replaced in one commit, or not at all', () =>
     const before = await state();
     const savedIds: number[] = [];
     const run = (onProgress?: () => void) =>
-      restoreIntoRunning(live, parts, { namespace: 'default', replace: true }, { savedIds, onProgress });
+      restoreIntoRunning(
+        live,
+        parts,
+        { namespace: 'default', replace: true },
+        { savedIds, onProgress },
+      );
     await expect(
       run(() => {
         throw new Error('crash');

@@ -4,16 +4,32 @@ import { createInterface } from 'node:readline';
 import type { ThemisClient } from '@themisdb/client';
 import { isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { AuditCheck, type AuditHead } from '@themisdb/server';
+import {
+  AuditCheck,
+  entryOf,
+  matchesFilter,
+  type AuditFilter,
+  type AuditHead,
+} from '@themisdb/server';
 import { connect } from '../connection.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
+import { parseTime } from '../time.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 import { dataStream } from '../clean-output.ts';
 
 interface Flags {
   readonly url?: string;
+  readonly event?: string;
+  readonly user?: string;
+  readonly namespace?: string;
+  readonly table?: string;
+  readonly row?: string;
+  readonly since?: number;
+  readonly until?: number;
 }
+
+const conditions = ['event', 'user', 'namespace', 'table', 'row', 'since', 'until'] as const;
 
 interface Topology {
   /** The node that responded. */
@@ -39,6 +55,17 @@ interface Log {
 
 export const setupAudit: Setup = (command, terminal, fail) => {
   withUrl(command)
+    .option('--event <name>', 'with show: only this event, such as ROWS_READ')
+    .option('--user <name>', 'only the entries of this user, operator or subject of a token')
+    .option('-n, --namespace <name>', 'only the entries of this namespace')
+    .option('--table <name>', 'only the entries of this table')
+    .option('--row <key>', 'only the reads of the row with this _key; needs --namespace')
+    .option(
+      '--since <time>',
+      'only entries from this time on, such as 2026-12-17T18:00:00Z',
+      parseTime,
+    )
+    .option('--until <time>', 'only entries up to this time', parseTime)
     .addHelpText(
       'after',
       `
@@ -49,12 +76,18 @@ missing, as after its removal, both say so, and the exit code is 3.
 Examples:
   $ npx themisdb audit verify
   $ npx themisdb audit verify data/audit
-  $ npx themisdb audit show | grep LOGIN_FAILED`,
+  $ npx themisdb audit show --event LOGIN_FAILED
+  $ npx themisdb audit show --namespace nord --table patients --row 4711`,
     )
     .action(async (action: string, folder: string | undefined, flags: Flags) => {
       if (action !== 'show' && action !== 'verify') {
         command.error(`error: no such action: ${action}; allowed: show, verify`);
       }
+      const condition = conditions.find((name) => flags[name] !== undefined);
+      if (action === 'verify' && condition !== undefined)
+        command.error(`error: --${condition} applies only to show; verify checks whole logs`);
+      if (flags.row !== undefined && flags.namespace === undefined)
+        command.error('error: --row needs --namespace');
       if (action === 'verify' && folder !== undefined) {
         return fail(
           await verify([{ name: folder, lines: linesOfFile(folder), known: [] }], terminal),
@@ -71,15 +104,30 @@ Examples:
           onGap(
             `the log of node ${node} is missing, because that node has left the cluster; check a copy with: themisdb audit verify FOLDER`,
           );
-        if (action === 'show')
+        if (action === 'show') {
+          const filter = condition && (await filterOf(flags, clients[0]!));
           for await (const line of oldestFirst(logs, onGap))
-            dataStream(terminal).write(`${line}\n`);
-        else if ((await verify(logs, terminal)) !== exitCodes.ok) fail(exitCodes.failed);
+            if (filter === undefined || passes(line, filter))
+              dataStream(terminal).write(`${line}\n`);
+        } else if ((await verify(logs, terminal)) !== exitCodes.ok) fail(exitCodes.failed);
       } finally {
         for (const client of clients) await client.close();
       }
     });
 };
+
+async function filterOf(flags: Flags, client: ThemisClient): Promise<AuditFilter> {
+  const { event, user, namespace, table, row, since: sinceMs, until: untilMs } = flags;
+  const filter = { event, user, namespace, table, sinceMs, untilMs };
+  if (row === undefined) return filter;
+  const path = `/api/admin/audit/row-hashes?${new URLSearchParams({ namespace: namespace!, row })}`;
+  return { ...filter, rowHashes: (await client.request<{ hashes: string[] }>('GET', path)).hashes };
+}
+
+function passes(line: string, filter: AuditFilter): boolean {
+  const entry = entryOf(line);
+  return entry !== undefined && matchesFilter(entry, filter);
+}
 
 /** Opens the logs of all members. `missing` has the former nodes that are known to have had one. The caller must close `clients`. */
 async function logsOfNodes(

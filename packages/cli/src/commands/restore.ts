@@ -1,7 +1,6 @@
 import { createReadStream, statSync } from 'node:fs';
 import { hasCode } from '@themisdb/base';
 import { themisError, type RestoreRequest } from '@themisdb/protocol';
-import { InvalidArgumentError } from 'commander';
 import { runJob } from '../backup/jobs.ts';
 import {
   refuseFlags,
@@ -15,6 +14,7 @@ import { Progress } from '../render/progress.ts';
 import { plural } from '../render/words.ts';
 import { progressSink, type Terminal } from '../terminal.ts';
 import { whole } from '../whole-number.ts';
+import { parseTime } from '../time.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 
@@ -45,7 +45,10 @@ export const setupRestore: Setup = (command, terminal) => {
       'namespace to restore; with --collection, the namespace that contains the collection',
     )
     .option('--as <name>', 'new name of the restored collection or namespace')
-    .option('--replace', 'with --namespace: drop what the namespace has now, as the restored state appears')
+    .option(
+      '--replace',
+      'with --namespace: drop what the namespace has now, as the restored state appears',
+    )
     .option('--all', 'restore all namespaces and users into the running, empty cluster', false)
     .option('--partial', 'accept a backup that lacks the rows of unavailable shards')
     .option(
@@ -161,10 +164,4 @@ function readDownload(path: string, { to, source }: RestoreFlags): () => AsyncIt
   throw themisError('INVALID_FIELD', {
     message: `${path} is a file: give the folder that themisdb backup wrote, or the .jsonl file of the web console without --to and --source`,
   });
-}
-
-function parseTime(text: string): number {
-  const ms = Date.parse(text);
-  if (ms >= 0) return ms;
-  throw new InvalidArgumentError('Give a date and time, for example 2026-12-17T18:00:00Z.');
 }

@@ -28,6 +28,7 @@ import type {
   TableReader,
   TableWriter,
 } from '@themisdb/storage';
+import { AuditedReader, type ReadAudit, type ReadTrail } from './audited-reader.ts';
 import { AuthorizedWriter } from './authorized-writer.ts';
 import type { DiskLimits } from './disk-limits.ts';
 import { withoutHiddenNames, withoutHiddenValues } from './hidden-names.ts';
@@ -49,6 +50,7 @@ export interface Authority {
   readonly database: {
     readonly store: Pick<Store, 'statistics'>;
     readonly diskLimits: Pick<DiskLimits, 'mustHaveRoom'>;
+    readonly readAudit?: ReadAudit | undefined;
   };
 }
 
@@ -331,6 +333,18 @@ export class AuthorizedTransaction
   }
 
   reader(table: CollectionInfo): TableReader {
+    const reader = this.checkedReader(table);
+    const trail = this.#trailOf(table);
+    return trail === undefined ? reader : new AuditedReader(reader, trail);
+  }
+
+  /** What a policy reads does not reach its caller. */
+  #trailOf(table: CollectionInfo): ReadTrail | undefined {
+    if ((this.#frame?.conditions.length ?? 0) > 0) return undefined;
+    return this.#authority.database.readAudit?.open(this.principal, table);
+  }
+
+  protected checkedReader(table: CollectionInfo): TableReader {
     return this.#check(table, privilege.select, noItems) ?? this.inner.reader(entryOf(table));
   }
 
@@ -340,6 +354,7 @@ export class AuthorizedTransaction
     return new AuthorizedWriter(table, this.inner.writer(entryOf(table)), {
       check: (privileges, given) => this.#check(table, privileges, given),
       mustHaveRoom: () => this.#authority.database.diskLimits.mustHaveRoom(this),
+      trail: () => this.#trailOf(table),
       mayLock: () => this.mayLock(entryOf(table)),
       redact: (error) => this.#redactWrite(error, table),
     });

@@ -2,6 +2,7 @@ import {
   type Awaitable,
   type Value,
   type ValueObject,
+  andThen,
   assert,
   hasCode,
   noItems,
@@ -29,6 +30,7 @@ import type {
   WriteResult,
   WriteOptions,
 } from '@themisdb/storage';
+import type { ReadTrail } from './audited-reader.ts';
 import { anyWrite, privilege } from './privileges.ts';
 import type { RowFilter } from './row-filter.ts';
 
@@ -42,6 +44,8 @@ export interface TableGuard {
   check(privileges: string, given: readonly ValueObject[] | undefined): RowFilter | undefined;
   /** Precedes each write other than a removal. See `DiskLimits`. */
   mustHaveRoom(): void;
+  /** Undefined unless the table is audited. */
+  trail(): ReadTrail | undefined;
   /** See `AccessGuard.mayLock`. */
   mayLock(): boolean;
   /** Removes the names that the principal may not see from an error. */
@@ -141,24 +145,24 @@ export class AuthorizedWriter implements TableWriter {
 
   put(document: ValueObject, options?: PutOptions): Awaitable<WriteResult> {
     const privileges = this.#revealing(privilege.insert + privilege.update);
-    return this.#redacted(() =>
+    return this.#ofOldRow(() =>
       (this.#checkGrowth(privileges, undefined) ?? this.#inner).put(document, options),
     );
   }
 
   replace(uuid: Uuid, document: ValueObject, options?: WriteOptions): Awaitable<WriteResult> {
     const writer = this.#checkGrowth(this.#revealing(privilege.update), undefined) ?? this.#inner;
-    return this.#redacted(() => writer.replace(uuid, document, options));
+    return this.#ofOldRow(() => writer.replace(uuid, document, options));
   }
 
   update(uuid: Uuid, patch: ValueObject, options?: WriteOptions): Awaitable<WriteResult> {
     const writer = this.#checkGrowth(this.#revealing(privilege.update), [patch]) ?? this.#inner;
-    return this.#redacted(() => writer.update(uuid, patch, options));
+    return this.#ofOldRow(() => writer.update(uuid, patch, options));
   }
 
   remove(uuid: Uuid, options?: WriteOptions): Awaitable<WriteResult> {
     const writer = this.#check(this.#revealing(privilege.delete), undefined) ?? this.#inner;
-    return this.#redacted(() => writer.remove(uuid, options));
+    return this.#ofOldRow(() => writer.remove(uuid, options));
   }
 
   putPoints(series: readonly SeriesWrite[]): Promise<SeriesWritten> {
@@ -261,6 +265,17 @@ export class AuthorizedWriter implements TableWriter {
   /** A write returns the old row. Only GRANT can make a collection visible to a writer who may not read it. */
   #revealing(privileges: string): string {
     return this.#table.access === undefined ? privileges : privileges + privilege.select;
+  }
+
+  /** Runs a write that can return an existing row, which the audit log counts as a read. */
+  #ofOldRow(write: () => Awaitable<WriteResult>): Awaitable<WriteResult> {
+    const trail = this.#guard.trail();
+    const writing = this.#redacted(write);
+    if (trail === undefined) return writing;
+    return andThen(writing, (result) => {
+      if (result.before !== undefined) trail.add(result.before.uuid);
+      return result;
+    });
   }
 
   #redacted<Result>(write: () => Result): Result {

@@ -63,12 +63,11 @@ export async function readChanges(
     if (!followsSome && !followsNamespace(session))
       return await readChanges(session, filter, after);
   }
-  return {
-    ...page,
-    changes: (isRestricted ? visibleChanges(session, changes, followsSome) : changes).map(
-      ({ definition: _definition, ...change }) => change,
-    ),
-  };
+  const visible = isRestricted ? visibleChanges(session, changes, followsSome) : changes;
+  for (const { uuid, definition } of visible)
+    if (uuid !== undefined)
+      database.readAudit?.open(session.caller.principal, definition!)?.add(uuid);
+  return { ...page, changes: visible.map(({ definition: _definition, ...change }) => change) };
 }
 
 /** A feed that silently stayed empty would look like a table without changes. */
@@ -112,7 +111,8 @@ function visibleChanges(
   followsSome: boolean,
 ): Change[] {
   const { principal, namespace } = caller;
-  return changes.flatMap(({ definition, ...change }) => {
+  return changes.flatMap((change) => {
+    const { definition } = change;
     const table = privileges.successorOf(definition!);
     if (table !== undefined) {
       if (!privileges.readsHistoryOf(principal, table)) return [];

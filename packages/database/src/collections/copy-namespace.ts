@@ -42,6 +42,8 @@ export async function copyNamespace(from: Session, to: Session): Promise<void> {
       throw themisError('NOT_IMPLEMENTED', {
         message: `"${shownNameOf(encrypted)}" is encrypted, so its database cannot be a template; restore a backup under another name instead`,
       });
+    for (const source of sources)
+      from.database.readAudit?.open(from.caller.principal, source)?.addAll();
     for (const { name, definition } of catalog.analyzers(from.namespace))
       await store.createAnalyzer(to.namespace, name, definition);
     const staged = sources.map((source) => ({

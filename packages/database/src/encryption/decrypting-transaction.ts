@@ -42,8 +42,8 @@ export class DecryptingTransaction extends AuthorizedTransaction {
     return new DecryptingTransaction(inner, authority, this.#cipher, frame);
   }
 
-  override reader(table: CollectionInfo): TableReader {
-    const reader = super.reader(table);
+  protected override checkedReader(table: CollectionInfo): TableReader {
+    const reader = super.checkedReader(table);
     // A policy reads its own table without privileges, and `bindPolicy` keeps it from the encrypted attributes.
     return table.encryption === undefined || (this.#isInPolicy && table.use?.privileges === '')
       ? reader

@@ -5,6 +5,7 @@ import { loadSqlParser, type SqlParser } from '@themisdb/sql';
 import type { CollectionSpec } from '@themisdb/catalog';
 import type { ChangeFeed, Store } from '@themisdb/storage';
 import { isBrowser, type TokenLimits } from '../access/browsers.ts';
+import type { ReadAudit } from '../access/audited-reader.ts';
 import { DiskLimits } from '../access/disk-limits.ts';
 import { StatementSlots } from '../access/statement-slots.ts';
 import { takeOverRule } from '../access/may-take-over.ts';
@@ -95,6 +96,8 @@ export class OpenDatabase {
   openTransactionSql: OpenTransactionSql | undefined;
   /** The `statement_timeout` of a role or a database, which also applies to AQL. Supplied by the SQL engine. */
   defaultTimeoutMs: (caller: Owner) => number | undefined = () => undefined;
+  /** Supplied by a server, which has an audit log. */
+  readAudit: ReadAudit | undefined;
   /** Serialises writes to the same entity, which would otherwise conflict. */
   readonly entityLocks: KeyedLock = new KeyedLock();
   readonly #deps: DatabaseDeps;

@@ -26,7 +26,7 @@ import {
   type TransactionOptions,
   type TransactionSource,
 } from '@themisdb/storage';
-import type { Catalog } from '@themisdb/catalog';
+import { withAuditOption, type Catalog } from '@themisdb/catalog';
 import type { QueryWrite } from '@themisdb/query';
 import { AuthorizedTransaction, withoutAuthorization } from '../access/authorized-transaction.ts';
 import type { Caller } from '../access/caller.ts';
@@ -234,6 +234,7 @@ export class Session implements TransactionSource {
       return new DecryptingTransaction(transaction, this, database.cipher);
     return caller.principal.type === 'unrestricted' &&
       !database.privileges.hasTemporaryTables(caller.namespace) &&
+      !database.store.catalog().has(caller.namespace, withAuditOption) &&
       (transaction.readOnly || !database.diskLimits.appliesTo(caller.namespace))
       ? transaction
       : new AuthorizedTransaction(transaction, this);

@@ -450,6 +450,8 @@ function fullSource(node: ScanNode, compiler: Compiler): Source<StoredRecord> {
   const routed = ringRangesOf(node, compiler);
   return (row, attempt, visit) => {
     const reader = attempt.reader(collection);
+    // Only the operators tell a reader the conditions of a scan.
+    if (reader.wantsFilter === true && filters.length > 0) attempt.abandon();
     const ringRanges = routed(row, attempt);
     if (ringRanges?.length === 0) return false;
     const scan: RangeScan<StoredRecord> = {

@@ -38,7 +38,13 @@ const insert = 'INSERT INTO t VALUES (1)';
 
 test('only a mapped group creates a user and grants a role', async () => {
   const { server, status, users } = await start();
-  for (const groups of [undefined, [], ['admin', 'editor', 'nurse', 'Staff'], { staff: true }, 'staff dba'])
+  for (const groups of [
+    undefined,
+    [],
+    ['admin', 'editor', 'nurse', 'Staff'],
+    { staff: true },
+    'staff dba',
+  ])
     expect(await status({ groups })).toBe(401);
   expect((await users()).map(({ name }) => name).toSorted()).toEqual(['nurse', 'root']);
   const first = [1, 2, 3].map(() => status({ groups: ['staff', 'admin'] }));
@@ -55,14 +61,19 @@ test('only a mapped group creates a user and grants a role', async () => {
     }),
   );
   const { lines } = (await server.send('GET', '/api/admin/audit', { headers: root })).json;
-  expect(lines.filter((line: string) => /ACCESS_CHANGED.*single sign-on.*anna/.test(line))).toHaveLength(1);
+  expect(
+    lines.filter((line: string) => /ACCESS_CHANGED.*single sign-on.*anna/.test(line)),
+  ).toHaveLength(1);
 });
 
 test('the newest token decides, also for open connections', async () => {
   const { server, status } = await start();
   const iat = Math.floor(Date.now() / 1000) - 100;
   const before = { iat, groups: ['staff', 'cn=Chief Doctors', 'nurses'] };
-  const client = await connectSql(server.running.port, { user: 'token', password: await tokenWith(before) });
+  const client = await connectSql(server.running.port, {
+    user: 'token',
+    password: await tokenWith(before),
+  });
   onTestFinished(() => client.end());
   expect(await outcomeOf(client.query(insert))).toBe('ok');
   expect(await status({ iat: iat + 1, groups: ['staff'] })).toBe(200);
@@ -82,7 +93,10 @@ test('groups neither change nor impersonate another user', async () => {
     expect(await status({ login, groups: ['staff'] })).toBe(401);
   expect(await status({ login: 'anna', groups: ['dba'] })).toBe(200);
   expect(await status({ login: 'anna', sub: 'successor', groups: ['staff'] })).toBe(401);
-  const change = await server.send('PATCH', '/api/admin/users/anna', { json: { grants: [] }, headers: root });
+  const change = await server.send('PATCH', '/api/admin/users/anna', {
+    json: { grants: json.grants },
+    headers: root,
+  });
   expect(change.json.error.message).toContain('follow the groups');
 });
 

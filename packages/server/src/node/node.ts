@@ -9,6 +9,7 @@ import {
   LoginThrottle,
   MemoryFile,
   RequestsPerSecond,
+  RowAudit,
   Users,
   UserTraffic,
 } from '@themisdb/auth';
@@ -730,6 +731,7 @@ export class DatabaseNode {
     await this.#finishesWithin(closeJobs(this.#services), statementsEndMsMax);
     await this.#services.growth.close();
     this.#services.auditHeads.close();
+    await this.#finishesWithin(this.#services.rowAudit.close(), statementsEndMsMax);
     await this.#services.audit.close();
     await this.#services.auditForwarder?.close();
     this.certificates?.close();
@@ -904,13 +906,21 @@ function makeServices(
       onRevoked: ({ who, serial, reason }) =>
         audit.count('CERTIFICATE_REVOKED', { who, serial_number: serial, reason }),
     });
+  const rowAudit = new RowAudit({ env, audit, access, catalog: () => database.store.catalog() });
+  database.readAudit = rowAudit;
   const hasIssuer = config.oidc.issuer !== '';
   const authenticator = new Authenticator({
     env,
     state: access,
     passwordCost: limits.passwordCost,
     throttle: loginThrottle,
-    oidc: hasIssuer ? { ...config.oidc, isSafeUrl, recordChange: (details) => audit.record('ACCESS_CHANGED', details) } : undefined,
+    oidc: hasIssuer
+      ? {
+          ...config.oidc,
+          isSafeUrl,
+          recordChange: (details) => audit.record('ACCESS_CHANGED', details),
+        }
+      : undefined,
     onLogin: ({ succeeded, ...facts }) => audit.count(succeeded ? 'LOGIN' : 'LOGIN_FAILED', facts),
   });
   const users = new Users(access, env.clock, {
@@ -1063,6 +1073,7 @@ function makeServices(
     audit,
     auditForwarder,
     auditHeads,
+    rowAudit,
     certificates: given.certificates,
     metrics,
     metricsHistory: metrics.keepHistory(data, live, ends.stopping),

@@ -30,6 +30,7 @@ import { measureReplicas, type ReplicaSizes } from '../telemetry/storage-sizes.t
 import type { ShardUsage } from '../tenants/disk-meter.ts';
 import type { Demand } from '../tenants/request-rates.ts';
 import type { UsageReport } from '../tenants/usage-counters.ts';
+import { searchAuditLog, type AuditSearch, type FoundEntries } from './audit-search.ts';
 import { runningQueriesIn, type RunningQueryBody } from './running-queries.ts';
 import { lendSnapshot, type LentSnapshot } from './lent-snapshots.ts';
 import type { Services } from './services.ts';
@@ -64,6 +65,7 @@ const request = z.object({
     'usage',
     'lendSnapshot',
     'purge',
+    'auditSearch',
     'namespaceBytes',
     'namespaceConnections',
     'namespaceDemand',
@@ -76,6 +78,7 @@ const request = z.object({
   session: z.object({ id: z.string(), signal: z.enum(['cancel', 'terminate']) }).optional(),
   key: z.object({ processId: z.int(), secret: z.int() }).optional(),
   piece: z.unknown().optional(),
+  search: z.custom<AuditSearch>().optional(),
   step: z.unknown().optional(),
   namespace: z.string().default('*'),
   shards: z.array(z.int()).default([]),
@@ -90,6 +93,7 @@ interface ReportArguments {
   readonly shards: readonly number[];
   /** The piece of a full backup that the node is to write. */
   readonly piece?: unknown;
+  readonly search?: AuditSearch | undefined;
   readonly level: LogLevel;
   readonly period: { readonly lastMs: number; readonly stepMs: number };
   /** The cluster version that the node is to require. */
@@ -150,6 +154,7 @@ interface Reports {
   readonly usage: Pick<NodeSize, 'memory_bytes' | 'cpu'>;
   readonly lendSnapshot: readonly LentSnapshot[];
   readonly purge: { readonly id: number; readonly isDone: boolean };
+  readonly auditSearch: FoundEntries;
   readonly namespaceBytes: readonly ShardUsage[];
   readonly namespaceConnections: number;
   readonly namespaceDemand: Demand;
@@ -237,6 +242,7 @@ const reports: {
     id: cluster.nodes.nodeId,
     isDone: purges.advance(purge!),
   }),
+  auditSearch: (services, { search }) => searchAuditLog(services, search!),
   namespaceBytes: ({ tenants }) => tenants.disk.report(),
   namespaceConnections: ({ sqlConnections }, { namespace }) =>
     connectionsTo(namespace, sqlConnections),

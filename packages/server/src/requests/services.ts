@@ -7,6 +7,7 @@ import type {
   AuthState,
   LoginThrottle,
   RequestLimit,
+  RowAudit,
   Users,
   UserTraffic,
 } from '@themisdb/auth';
@@ -99,6 +100,7 @@ export interface Services extends BugHandlers {
   /** Undefined without `audit.url`. */
   readonly auditForwarder: AuditForwarder | undefined;
   readonly auditHeads: AuditHeads;
+  readonly rowAudit: RowAudit;
   readonly metrics: ServerMetrics;
   readonly metricsHistory: MetricsHistory;
   readonly statements: StatementStatistics;

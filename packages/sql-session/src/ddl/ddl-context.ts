@@ -34,6 +34,7 @@ import {
   dependentsOf,
   entryWithOid,
   oidOfCollection,
+  hasAuditOption,
 } from '@themisdb/catalog';
 import {
   findRelation,
@@ -239,6 +240,13 @@ export class Ddl {
     const { roles } = this.scope;
     const text = normalizeSql(this.statement.text).slice(0, 1000);
     if (roles.statements.at(-1) !== text) roles.statements = [...roles.statements, text];
+  }
+
+  /** The owner of a table must neither escape the audit log nor fill it. The change is itself audited. @throws 42501 */
+  mustChangeAudit(): void {
+    mustBeAllowed(this.session.caller, 'audit:read', this.session.isAllowed);
+    this.scope.roles.mustRunTrustedCode();
+    this.auditAccess();
   }
 
   /**
@@ -531,6 +539,7 @@ export class Ddl {
     this.#mustCreate(object);
     if (definition.kind === 'function') this.#mustWriteRoutine();
     if (definition.view !== undefined) this.mustWriteCode();
+    if (hasAuditOption({ sql: definition })) this.mustChangeAudit();
     const access = accessOfNew(
       { namespace: this.session.namespace, name, sql: definition },
       this.session,

@@ -276,6 +276,8 @@ export class Decoder {
   }
 
   #tuple({ info, columns, relation }: Table, record: StoredRecord, isKey: boolean): Tuple {
+    const { database, caller } = this.#session;
+    database.readAudit?.open(caller.principal, info)?.add(record.uuid);
     const row = info.encryption === undefined ? record.document() : this.#decrypted(info, record);
     return columns.map((column, i) =>
       isKey && !relation.columns[i]!.isKey ? null : textOf(column, row, this.#context),

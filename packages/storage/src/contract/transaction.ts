@@ -456,6 +456,8 @@ export interface TableReader extends OpenTable {
    * watch on its reads need not report a change to a row that fails the filter both before and after that change.
    */
   filteredBy(filter: PlainFilter): TableReader;
+  /** Set if `filteredBy` has an effect even outside a watched transaction. */
+  readonly wantsFilter?: boolean;
   /**
    * Present if each entry of an index scan has to be tested. Returns a reader whose index scans leave out all but these rows,
    * without testing the others. @param wanted The number of entries that the caller expects to read.

@@ -3,11 +3,11 @@ import { Copyable } from '../../components/copyable.tsx';
 import { Facts } from '../../components/facts.tsx';
 import { preview } from '../../lib/preview.ts';
 import { Select, TextInput } from '../../components/inputs.tsx';
-import { OtherNodes } from '../../components/other-nodes.tsx';
+import { MissingNodes } from '../../components/missing-nodes.tsx';
 import { Headline, Loaded, Pane } from '../../components/pane.tsx';
 import { Status } from '../../components/status.tsx';
 import { Table } from '../../components/table.tsx';
-import { useAudit, type AuditEntry, type AuditSearch } from '../../server/audit.ts';
+import { useClusterAudit, type AuditEntry, type ClusterAudit } from '../../server/audit.ts';
 import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys, useRowKeys } from '../../shell/keys.ts';
 import { Link } from '../../routing/link.tsx';
@@ -20,6 +20,7 @@ const words = {
   en: {
     title: 'Audit',
     intact: (node: number) => `The log of node ${node} is intact.`,
+    allIntact: 'The log of each node is intact.',
     changed: (node: number) => `The log of node ${node} has been tampered with.`,
     checked: (count: string) => `Entries verified against the hash chain: ${count}.`,
     entries: 'Entries',
@@ -32,6 +33,13 @@ const words = {
     all: 'All events',
     search: 'Search',
     searchHint: 'Name or path',
+    user: 'Only the user',
+    namespace: 'Only the namespace',
+    table: 'Only the table',
+    row: 'Who read the key',
+    since: 'From',
+    until: 'Until',
+    rows: (count: number | undefined) => `${count ?? 'all'} ${count === 1 ? 'row' : 'rows'}`,
     older: 'Older entries',
     newest: 'Newest entries',
     none: 'No entries. This log records sign-ins, denied requests, backups, and changes to permissions or the cluster.',
@@ -40,6 +48,7 @@ const words = {
   de: {
     title: 'Audit-Log',
     intact: (node: number) => `Das Protokoll von Knoten ${node} ist unverändert.`,
+    allIntact: 'Das Protokoll jedes Knotens ist unverändert.',
     changed: (node: number) => `Das Protokoll von Knoten ${node} wurde verändert.`,
     checked: (count: string) => `Geprüfte Einträge, jeder gegen den Hash des vorigen: ${count}.`,
     entries: 'Einträge',
@@ -52,6 +61,13 @@ const words = {
     all: 'Alle Ereignisse',
     search: 'Suchen',
     searchHint: 'Name oder Pfad',
+    user: 'Nur der Benutzer',
+    namespace: 'Nur der Namensraum',
+    table: 'Nur die Tabelle',
+    row: 'Wer las den Schlüssel',
+    since: 'Von',
+    until: 'Bis',
+    rows: (count: number | undefined) => `${count ?? 'alle'} ${count === 1 ? 'Zeile' : 'Zeilen'}`,
     older: 'Ältere Einträge',
     newest: 'Neueste Einträge',
     none: 'Keine Einträge. Hier stehen Anmeldungen, Ablehnungen, Sicherungen und Änderungen an Rechten oder am Cluster.',
@@ -59,18 +75,21 @@ const words = {
   },
 };
 
-type Filters = Readonly<Record<'event' | 'text' | 'before', string>>;
+const conditions = ['user', 'namespace', 'table', 'row', 'since', 'until'] as const;
+const filterNames = ['event', 'text', 'cursor', ...conditions] as const;
+
+type Filters = Readonly<Record<(typeof filterNames)[number], string>>;
+
+const msText = (time: string): string => time && String(Date.parse(time));
 
 export function AuditPage(): ReactElement {
   const text = useWords(words);
-  const format = useFormat();
   const { query } = useAddress();
-  const filters = {
-    event: query.get('event') ?? '',
-    text: query.get('text') ?? '',
-    before: query.get('before') ?? '',
-  };
-  const audit = useAudit(filters);
+  const filters = Object.fromEntries(
+    filterNames.map((name) => [name, query.get(name) ?? '']),
+  ) as Filters;
+  const { since, until, ...others } = filters;
+  const audit = useClusterAudit({ ...others, since_ms: msText(since), until_ms: msText(until) });
   return (
     <Page
       title={text.title}
@@ -82,26 +101,13 @@ export function AuditPage(): ReactElement {
       <Loaded query={audit}>
         {(log) => (
           <>
-            <Headline
-              sentence={(log.fault === undefined ? text.intact : text.changed)(log.node)}
-              detail={
-                <>
-                  {log.fault === undefined ? (
-                    text.checked(format.number(log.checked))
-                  ) : (
-                    <b className="bad">{log.fault}.</b>
-                  )}{' '}
-                  <OtherNodes />
-                </>
-              }
-              actions={
-                <Search
-                  key={filters.text}
-                  log={log}
-                  filters={filters}
-                  onAgain={() => void audit.refetch()}
-                />
-              }
+            <MissingNodes nodes={log.unreachable} />
+            <Verdict nodes={log.nodes} />
+            <Search
+              key={JSON.stringify(filters)}
+              log={log}
+              filters={filters}
+              onAgain={() => void audit.refetch()}
             />
             <Entries log={log} filters={filters} />
           </>
@@ -111,8 +117,27 @@ export function AuditPage(): ReactElement {
   );
 }
 
+function Verdict({ nodes }: Pick<ClusterAudit, 'nodes'>): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  const damaged = nodes.find(({ fault }) => fault !== undefined);
+  if (damaged !== undefined)
+    return (
+      <Headline
+        sentence={text.changed(damaged.node)}
+        detail={<b className="bad">{damaged.fault}.</b>}
+      />
+    );
+  return (
+    <Headline
+      sentence={nodes.length === 1 ? text.intact(nodes[0]!.node) : text.allIntact}
+      detail={text.checked(format.number(nodes.reduce((sum, { checked }) => sum + checked, 0)))}
+    />
+  );
+}
+
 interface LogProps {
-  readonly log: AuditSearch;
+  readonly log: ClusterAudit;
   readonly filters: Filters;
 }
 
@@ -122,11 +147,11 @@ function Search({
   onAgain,
 }: LogProps & { readonly onAgain: () => void }): ReactElement {
   const text = useWords(words);
-  const [typed, setTyped] = useState(filters.text);
-  const show = (event: string): void => go(pathTo(['audit'], { event, text: typed }));
+  const [typed, setTyped] = useState(filters);
+  const show = (event: string): void => go(pathTo(['audit'], { ...typed, event, cursor: '' }));
   const submit = (event: FormEvent): void => {
     event.preventDefault();
-    if (typed === filters.text) onAgain();
+    if (filterNames.every((name) => typed[name] === filters[name])) onAgain();
     else show(filters.event);
   };
   useKeys({ '/': () => document.querySelector<HTMLElement>('[type="search"]')?.focus() });
@@ -145,39 +170,56 @@ function Search({
         type="search"
         maxLength={256}
         label={text.searchHint}
-        value={typed}
-        onChange={setTyped}
+        value={typed.text}
+        onChange={(value) => setTyped({ ...typed, text: value })}
       />
+      {conditions.map((name) => {
+        const isTime = name === 'since' || name === 'until';
+        return (
+          <TextInput
+            key={name}
+            isBare={!isTime}
+            label={text[name]}
+            {...(isTime && { type: 'datetime-local', step: 1 })}
+            required={name === 'namespace' && typed.row !== ''}
+            value={typed[name]}
+            onChange={(value) => setTyped({ ...typed, [name]: value })}
+          />
+        );
+      })}
       <button className="btn">{text.search}</button>
     </form>
   );
 }
 
 /** The request, and whom or what it concerns if its path does not say so. */
-function subjectOf({ request, change, serial_number }: AuditEntry): string {
+function subjectOf(entry: AuditEntry, text: typeof words.en): string {
+  const { event, request, change, serial_number, namespace, table, rows } = entry;
+  if (event === 'ROWS_READ')
+    return `${String(namespace)}/${String(table)} · ${text.rows((rows as string[] | undefined)?.length)}`;
   const named = ['name', 'user', 'collection', 'serial_number'].map((name) => cellOf(change, name));
   return (
     [request, ...named, serial_number].filter((each) => typeof each === 'string').join(' · ') || '–'
   );
 }
 
-function Entries({ log: { entries, has_more }, filters }: LogProps): ReactElement {
+const idOf = ({ node, n }: ClusterAudit['entries'][number]): string => `${node}-${n}`;
+
+function Entries({ log: { entries, next }, filters }: LogProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const asked = Number(useAddress().query.get('entry'));
-  const chosen = entries.find(({ n }) => n === asked) ?? entries[0];
-  const placeOf = ({ n }: AuditEntry): string =>
-    pathTo(['audit'], { ...filters, entry: String(n) });
+  const asked = useAddress().query.get('entry');
+  const chosen = entries.find((each) => idOf(each) === asked) ?? entries[0];
+  const placeOf = (entry: ClusterAudit['entries'][number]): string =>
+    pathTo(['audit'], { ...filters, entry: idOf(entry) });
   useRowKeys(entries, chosen, placeOf);
   const pages = (
     <>
-      {filters.before !== '' && (
-        <Link href={pathTo(['audit'], { ...filters, before: '' })}>{text.newest}</Link>
+      {filters.cursor !== '' && (
+        <Link href={pathTo(['audit'], { ...filters, cursor: '' })}>{text.newest}</Link>
       )}
-      {has_more && (
-        <Link href={pathTo(['audit'], { ...filters, before: String(entries.at(-1)!.n) })}>
-          {text.older}
-        </Link>
+      {next !== undefined && (
+        <Link href={pathTo(['audit'], { ...filters, cursor: next })}>{text.older}</Link>
       )}
     </>
   );
@@ -187,8 +229,8 @@ function Entries({ log: { entries, has_more }, filters }: LogProps): ReactElemen
         <Table
           label={text.entries}
           rows={entries}
-          keyOf={({ n }) => n}
-          chosen={chosen?.n}
+          keyOf={idOf}
+          chosen={chosen && idOf(chosen)}
           empty={text.none}
           columns={[
             {
@@ -219,7 +261,9 @@ function Entries({ log: { entries, has_more }, filters }: LogProps): ReactElemen
             {
               title: text.what,
               className: 'wide dim hide-s',
-              cell: (entry) => <span className="long-text">{preview(subjectOf(entry), 100)}</span>,
+              cell: (entry) => (
+                <span className="long-text">{preview(subjectOf(entry, text), 100)}</span>
+              ),
             },
           ]}
         />

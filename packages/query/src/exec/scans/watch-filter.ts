@@ -1,4 +1,5 @@
 // In a live query, a scan tells the store which rows it ignores, so that writes to those cause no further run.
+// The audit log leaves those rows out too.
 
 import { isThemisError } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
@@ -87,6 +88,7 @@ export function lowerReader(
   };
   return (outer, run) => {
     const reader = run.transaction.reader(collection);
-    return run.transaction.readFilters === undefined ? reader : filtered(reader, outer, run);
+    const wantsFilter = run.transaction.readFilters !== undefined || reader.wantsFilter === true;
+    return wantsFilter ? filtered(reader, outer, run) : reader;
   };
 }

@@ -263,7 +263,8 @@ function runHandler(route: Route, ctx: RequestContext, input: Input): Awaitable<
   // The permission may have been revoked while the body was being received.
   if (ctx.denied !== undefined) throw ctx.denied;
   const { body } = input;
-  const kind = operationKinds[route.permission];
+  // The SDKs fetch the map on their own, and it has no data.
+  const kind = route.path === '/v1/shard-map' ? undefined : operationKinds[route.permission];
   const run = (): Awaitable<HttpResponse> => {
     const auditing =
       kind &&

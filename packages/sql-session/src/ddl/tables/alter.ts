@@ -1,6 +1,7 @@
 import { equalValues, hasCode, isObject, throwIfAborted, objectFrom } from '@themisdb/base';
 import {
   collectionNameOf,
+  isAudited,
   isTemporary,
   referrersOf,
   sqlKindOf,
@@ -142,6 +143,7 @@ async function alterDefinition(
   }
   const table = ddl.target(relation!, anyRelation, missing_ok);
   if (table === undefined || commands.length === 0) return;
+  if (commands.some((command) => changesAudit(command, table, ddl))) ddl.mustChangeAudit();
   const kind = sqlKindOf(table);
   if (kind !== 'table')
     return void (await ddl.redefine(table, {
@@ -174,6 +176,17 @@ async function alterDefinition(
     change.apply(command);
   }
   await change.commit();
+}
+
+/** A detached partition no longer follows its parent. */
+function changesAudit(
+  { subtype, def }: pg.AlterTableCmd,
+  table: CollectionInfo,
+  ddl: Ddl,
+): boolean {
+  return subtype!.endsWith('RelOptions')
+    ? optionsOf(sqlTree.itemsOf(def)).has('audit')
+    : subtype === 'AT_DetachPartition' && isAudited(table, ddl.session.schema.catalog());
 }
 
 /** Finds an index that the statement changes. Returns undefined, with a notice, if it may be missing and is. */

@@ -19,6 +19,7 @@ import { isOn, optionsOf, type Ddl } from '../ddl-context.ts';
 import { checkedOptions } from './options.ts';
 import type { TableDraft } from './table-draft.ts';
 import { encryptionOption, objectOption } from './json-options.ts';
+import { tuningAfter } from './tuning.ts';
 import { isWholeOption } from './placement.ts';
 
 type Options = ReadonlyMap<string, string>;
@@ -214,9 +215,10 @@ export function declareModel(method: string, elements: readonly pg.Node[], ddl: 
 /** Runs a command of ALTER TABLE that concerns the data model. Returns false for any other command. */
 export async function tryAlterModel(
   table: CollectionInfo,
-  { subtype, def }: pg.AlterTableCmd,
+  command: pg.AlterTableCmd,
   ddl: Ddl,
 ): Promise<boolean> {
+  const { subtype, def } = command;
   const { contype, keys } = sqlTree.nodeAs(def, 'Constraint') ?? {};
   // A dump adds the primary key that every collection has.
   if (contype === 'CONSTR_PRIMARY')
@@ -230,6 +232,11 @@ export async function tryAlterModel(
   if (!isReset && table.columns === undefined && names.join() === 'encryption') {
     const sql = table.sql && { definition: table.sql };
     await ddl.collections.alter(table.name, { encryption: encryptionOption(given), sql });
+    return true;
+  }
+  if (table.columns === undefined && names.join() === 'audit') {
+    const tuning = tuningAfter(table.sql?.tuning, command, 'table');
+    await ddl.collections.alter(table.name, { sql: { definition: { ...table.sql, tuning } } });
     return true;
   }
   if (!names.every((name) => /^(retention$|graphs$|json_schema)/.test(name))) return false;

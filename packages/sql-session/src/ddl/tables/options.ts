@@ -17,7 +17,7 @@ export const modelOptions: readonly string[] =
 
 /** A question mark follows the name of each boolean. */
 const accepted = {
-  table: `disjoint?
+  table: `disjoint? audit?
     fillfactor toast_tuple_target parallel_workers oids? user_catalog_table? vacuum_index_cleanup
     vacuum_truncate? vacuum_max_eager_freeze_failure_rate log_autovacuum_min_duration autovacuum_enabled?
     autovacuum_vacuum_threshold autovacuum_vacuum_max_threshold autovacuum_vacuum_scale_factor

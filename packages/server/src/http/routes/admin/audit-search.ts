@@ -1,116 +1,175 @@
 import { z } from 'zod';
-import { AuditCheck, entryOf, type AuditEntry } from '@themisdb/auth';
+import { themisError } from '@themisdb/protocol';
+import { mergeFound, searchAuditLog, type AuditSearch } from '../../../requests/audit-search.ts';
+import { fromAllNodes, unreachableSchema } from '../../../requests/node-reports.ts';
 import { currentCatalog } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
 
-const search = z.strictObject({
+const name = z.string().max(512);
+const time = z.coerce.number().int().min(0).optional();
+const rowKey = z
+  .string()
+  .max(254)
+  .meta({ description: 'The `_key` of a row. It needs `namespace`.' });
+
+const conditions = {
   event: z.string().max(64).optional().meta({ description: 'Only entries of this event.' }),
   text: z
     .string()
     .max(256)
     .default('')
     .meta({ description: 'Only entries that contain this text, ignoring case.' }),
-  before: z.coerce
-    .number()
-    .int()
-    .min(1)
-    .optional()
-    .meta({ description: 'Only entries with a lower `n`.' }),
+  user: name.optional().meta({ description: 'A user, an operator, or the subject of a token.' }),
+  namespace: name.optional(),
+  table: name.optional(),
+  row: rowKey.optional(),
+  since_ms: time.meta({ description: 'In milliseconds since 1970.' }),
+  until_ms: time,
   limit: z.coerce.number().int().min(1).max(1000).default(50),
-});
+};
 
-const found = z.object({
+const entry = z.looseObject({
+  n: z.int(),
+  time: z.string(),
+  event: z.string(),
+  failure: z.string().optional().meta({
+    description:
+      'The error code, if the operation has failed. Its `REQUEST_FAILED` is then listed only in a search for that event.',
+  }),
+});
+const events = z.array(z.string()).meta({ description: 'The events that occur in the log.' });
+const check = {
   node: z.int(),
-  entries: z.array(
-    z.looseObject({
-      n: z.int(),
-      time: z.string(),
-      event: z.string(),
-      failure: z.string().optional().meta({
-        description:
-          'The error code, if the operation has failed. Its `REQUEST_FAILED` is then listed only in a search for that event.',
-      }),
-    }),
-  ),
-  has_more: z.boolean(),
-  events: z.array(z.string()).meta({ description: 'The events that occur in the log.' }),
   checked: z.int().meta({ description: 'The number of lines that were read.' }),
   fault: z.string().optional().meta({ description: 'The first evidence of tampering, if any.' }),
-});
+};
+
+const place = {
+  tag: 'audit',
+  method: 'GET',
+  permission: 'audit:read',
+  runs: currentCatalog,
+} as const;
 
 export const auditSearchRoutes: readonly Route[] = [
   defineRoute({
-    tag: 'audit',
-    method: 'GET',
+    ...place,
     path: '/api/admin/audit/search',
-    permission: 'audit:read',
-    runs: currentCatalog,
     summary: 'Search the audit log of the responding node and verify its hash chain.',
     description:
       'Reads the whole log. This is a self-check by the node; use `themisdb audit verify` for a check that does not trust the node.',
-    query: search,
-    responses: { 200: { description: 'Matching entries, newest first.', schema: found } },
+    query: z.strictObject({
+      ...conditions,
+      before: z.coerce
+        .number()
+        .int()
+        .min(1)
+        .optional()
+        .meta({ description: 'Only entries with a lower `n`.' }),
+    }),
+    responses: {
+      200: {
+        description: 'Matching entries, newest first.',
+        schema: z.object({ ...check, entries: z.array(entry), has_more: z.boolean(), events }),
+      },
+    },
+    errors: ['INVALID_FIELD'],
+    async handle(ctx, { query }) {
+      const search = { ...(await searchOf(ctx, query)), before: query.before };
+      return json(200, await searchAuditLog(ctx.services, search, ctx.signal));
+    },
+  }),
+  defineRoute({
+    ...place,
+    path: '/api/admin/audit/cluster',
+    summary: 'Search the audit logs of all nodes.',
+    description:
+      'Each node reads its whole log, and verifies its hash chain. One that needs more than ten seconds counts as unreachable; `themisdb audit show` has no such limit.',
+    query: z.strictObject({
+      ...conditions,
+      cursor: z
+        .string()
+        .max(16_384)
+        .regex(/^(\d{1,9}:\d{1,15},)*$/, 'expected the value of next')
+        .default('')
+        .meta({ description: '`next` from the previous page.' }),
+    }),
+    responses: {
+      200: {
+        description: 'Matching entries, newest first. The last page has no `next`.',
+        schema: z.object({
+          entries: z.array(entry.extend({ node: z.int() })),
+          next: z.string().optional(),
+          events,
+          nodes: z.array(z.object(check)),
+          unreachable: unreachableSchema,
+        }),
+      },
+    },
+    errors: ['INVALID_FIELD'],
+    async handle(ctx, { query }) {
+      const search = await searchOf(ctx, query);
+      const cursor = new Map(
+        Array.from(query.cursor.matchAll(/(\d+):(\d+)/g), ([, node, n]) => [
+          Number(node),
+          Number(n),
+        ]),
+      );
+      const { found, unreachable } = await fromAllNodes(ctx.services, 'auditSearch', (node) => ({
+        search: { ...search, before: cursor.get(node) },
+      }));
+      const { entries, hasMore, before } = mergeFound(found, search.limit);
+      const positions = new Map([...cursor, ...before]);
+      return json(200, {
+        entries,
+        next: hasMore ? Array.from(positions, ([node, n]) => `${node}:${n},`).join('') : undefined,
+        events: [...new Set(found.flatMap((each) => each.events))].sort(),
+        nodes: found.map(({ node, checked, fault }) => ({ node, checked, fault })),
+        unreachable,
+      });
+    },
+  }),
+  defineRoute({
+    ...place,
+    path: '/api/admin/audit/row-hashes',
+    summary: 'Get the hashes under which a row appears in `ROWS_READ`.',
+    description: 'Use them to search a copy of the log.',
+    query: z.strictObject({ namespace: name, row: rowKey }),
+    responses: {
+      200: {
+        description: 'An entry has at most one of them.',
+        schema: z.object({ hashes: z.array(z.string()) }),
+      },
+    },
     errors: [],
-    handle: async (ctx, { query }) => json(200, await searchLog(ctx, query)),
+    handle: async ({ services }, { query }) =>
+      json(200, { hashes: await services.rowAudit.hashesOf(query.namespace, query.row) }),
   }),
 ];
 
-async function searchLog(
-  { services, signal }: RequestContext,
-  query: z.infer<typeof search>,
-): Promise<z.infer<typeof found>> {
-  const node = services.cluster.nodes.nodeId;
-  const check = new AuditCheck(
-    (await services.auditHeads.known()).filter((head) => head.node === node),
-  );
-  const events = new Set<string>();
-  let newest: AuditEntry[] = [];
-  let fault: string | undefined;
-  let checked = 0;
-  for (let position: number | undefined = 0; position !== undefined;) {
-    signal.throwIfAborted();
-    const page = await services.audit.read(position);
-    for (const line of page.lines) {
-      fault ??= check.add(line);
-      const entry = entryOf(line);
-      if (entry === undefined) continue;
-      events.add(entry.event);
-      if (isOutcome(entry)) newest = newest.map((each) => withFailure(each, entry));
-      if (matches(entry, query)) newest.push(entry);
-    }
-    newest = newest.slice(-query.limit - 1);
-    checked += page.lines.length;
-    position = page.next;
-  }
+async function searchOf(
+  { services }: RequestContext,
+  given: z.infer<z.ZodObject<typeof conditions>>,
+): Promise<AuditSearch> {
+  const { event, text, user, namespace, table, row, since_ms, until_ms, limit } = given;
+  if (row !== undefined && namespace === undefined)
+    throw themisError('INVALID_FIELD', {
+      message: 'to search for a row, give its namespace too',
+      details: { path: ['namespace'] },
+    });
+  const rowHashes =
+    row === undefined ? undefined : await services.rowAudit.hashesOf(namespace!, row);
   return {
-    node,
-    entries: newest.slice(-query.limit).reverse(),
-    has_more: newest.length > query.limit,
-    events: [...events].sort(),
-    checked,
-    fault: fault ?? check.end(),
+    event,
+    text,
+    user,
+    namespace,
+    table,
+    rowHashes,
+    sinceMs: since_ms,
+    untilMs: until_ms,
+    limit,
   };
-}
-
-function isOutcome({ event, entries }: AuditEntry): boolean {
-  return event === 'REQUEST_FAILED' && Array.isArray(entries);
-}
-
-/** An entry is written before its operation, so a later one has the outcome. It names entries by number, because a client can repeat a request id. */
-function withFailure(entry: AuditEntry, { entries, code }: AuditEntry): AuditEntry {
-  return (entries as number[]).includes(entry.n) ? { ...entry, failure: code } : entry;
-}
-
-function matches(
-  whole: AuditEntry,
-  { event, text, before = Infinity }: z.infer<typeof search>,
-): boolean {
-  const { previous: _, ...entry } = whole;
-  if (isOutcome(whole) && event === undefined) return false;
-  if (entry.n >= before || (event !== undefined && entry.event !== event)) return false;
-  return (
-    text === '' || JSON.stringify(Object.values(entry)).toLowerCase().includes(text.toLowerCase())
-  );
 }

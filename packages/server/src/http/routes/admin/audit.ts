@@ -40,6 +40,7 @@ export const auditRoutes: readonly Route[] = [
     },
     errors: [],
     async handle({ services }, { query }) {
+      if (query.from === 0) await services.rowAudit.flush();
       const page = await services.audit.read(query.from);
       return json(200, { node: services.cluster.nodes.nodeId, ...page });
     },

@@ -213,7 +213,8 @@ export const backupJobRoutes: readonly Route[] = [
             .optional()
             .meta({ description: 'The new name of the collection or namespace.' }),
           replace: z.boolean().optional().meta({
-            description: 'Whether the restored `namespace` takes the place of the existing one, in one commit.',
+            description:
+              'Whether the restored `namespace` takes the place of the existing one, in one commit.',
           }),
           to_ms: time.optional().meta({
             description: 'The point in time, in milliseconds since 1970. Default: the latest.',

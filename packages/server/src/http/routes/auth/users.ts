@@ -17,7 +17,10 @@ const user = z
   .object({
     name: z.string(),
     oidc: z.boolean().optional(),
-    groups: z.array(z.string()).optional().meta({ description: 'The mapped groups of single sign-on, if the roles follow them.' }),
+    groups: z
+      .array(z.string())
+      .optional()
+      .meta({ description: 'The mapped groups of single sign-on, if the roles follow them.' }),
     can_log_in: z.boolean().optional().meta({ description: 'False for a role with NOLOGIN.' }),
     member_of: z
       .array(z.string())

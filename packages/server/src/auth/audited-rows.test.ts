@@ -1,0 +1,231 @@
+// The audit log says who has read which rows.
+import { AuditLog } from '@themisdb/auth';
+import { themisError } from '@themisdb/protocol';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
+import { addUsersOfRoles, sendAs } from '../testing/role-matrix.ts';
+import { SimulatedCluster } from '../testing/simulated-cluster.ts';
+import { firstLiveEvent, startTestServer, type TestServer } from '../testing/test-server.ts';
+
+const password = 'correct horse';
+let server: TestServer;
+
+const as = (user: string) => (route: string, json?: object) =>
+  sendAs(server, { user, namespace: 'own' }, route, json);
+const sql = async (user: string, query: string) => {
+  const response = await as(user)('POST /query/sql', { query });
+  expect(response.json.error).toBeUndefined();
+  return response;
+};
+const aql = (user: string, query: string, options?: object) =>
+  as(user)('POST /query/aql', { query, options });
+const search = async (query: string): Promise<{ n: number; who: string; rows?: string[] }[]> =>
+  (await as('root')(`GET /api/admin/audit/cluster?limit=1000&${query}`)).json.entries;
+
+beforeAll(async () => {
+  server = await startTestServer({ 'limits.passwordCost': 10 });
+  await addUsersOfRoles(server);
+  await sql(
+    'root',
+    `CREATE TABLE patients (id int PRIMARY KEY, name text UNIQUE, ward int, note text) WITH (audit = on)`,
+  );
+  await sql(
+    'root',
+    `CREATE INDEX ON patients (ward); CREATE INDEX ON patients USING gin (to_tsvector('english', note));
+    INSERT INTO patients VALUES (1, 'Ada', 10, 'fever'), (2, 'Ben', 20, 'cough'), (3, 'Cleo', 30, 'rash');
+    CREATE TABLE visits (id int PRIMARY KEY, patient int); INSERT INTO visits VALUES (7, 2);
+    CREATE VIEW names AS SELECT id, name FROM patients;
+    CREATE FUNCTION name_of(n int) RETURNS text LANGUAGE plpgsql AS $$ BEGIN RETURN (SELECT name FROM patients WHERE id = n); END $$`,
+  );
+});
+afterAll(() => server.stop());
+afterEach(() => void vi.restoreAllMocks());
+
+/** Returns those of the keys whose rows a user has read during `work`. */
+async function readBy(
+  user: string,
+  work: () => Promise<unknown>,
+  keys = ['1', '2', '3'],
+  table = 'patients',
+): Promise<string[]> {
+  const [{ n: last }] = (await search('')) as [{ n: number }];
+  await work();
+  const read = [];
+  for (const key of keys) {
+    const entries = await search(`user=${user}&namespace=own&table=${table}&row=${key}`);
+    if (entries.some(({ n }) => n > last)) read.push(key);
+  }
+  return read;
+}
+
+test.each([
+  ['SELECT name FROM patients WHERE id = 2', ['2']],
+  [`SELECT id FROM patients WHERE name = 'Ben'`, ['2']],
+  ['SELECT ward FROM patients WHERE ward = 20', ['2']],
+  [`SELECT name FROM patients WHERE note LIKE '%ough'`, ['2']],
+  [
+    `SELECT name FROM patients WHERE to_tsvector('english', note) @@ to_tsquery('english', 'cough')`,
+    ['2'],
+  ],
+  ['SELECT name FROM names WHERE id = 2', ['2']],
+  ['SELECT name_of(2)', ['2']],
+  ['SELECT (SELECT name FROM patients WHERE id = patient) FROM visits WHERE id = 7', ['2']],
+  ['UPDATE patients SET note = note WHERE id = 2 RETURNING name', ['2']],
+  ['SELECT max(note) FROM patients', ['1', '2', '3']],
+  ['SELECT * FROM patients WHERE id = 4', []],
+  ['SELECT * FROM visits', []],
+])('%s', async (query, keys) => {
+  // A repeated statement can take a faster path.
+  for (let i = 0; i < 3; i++)
+    expect(await readBy('editor', () => sql('editor', query))).toEqual(keys);
+});
+
+test('every entry point is recorded', async () => {
+  const viewer = as('viewer');
+  const client = await connectSql(server.running.port, {
+    user: 'viewer',
+    password,
+    database: 'own',
+  });
+  const headers = {
+    authorization: `Basic ${btoa(`viewer:${password}`)}`,
+    'x-themis-namespace': 'own',
+  };
+  const query = `FOR p IN patients FILTER p.note == 'cough' RETURN p`;
+  const ways = {
+    postgres: () => client.query('SELECT * FROM patients WHERE id = $1', [2]),
+    entity: () => viewer('GET /entity/patients/2'),
+    aql: () => aql('viewer', query, { cache: true }),
+    cached: () => aql('viewer', query, { cache: true }),
+    document: () => aql('viewer', `RETURN DOCUMENT('patients/2')`),
+    live: () => firstLiveEvent(server, query, headers),
+  };
+  for (const [way, read] of Object.entries(ways))
+    expect([way, await readBy('viewer', read)]).toEqual([way, ['2']]);
+  for (const route of ['GET /collections/patients/entities', 'GET /changefeed?collection=patients'])
+    expect([route, await readBy('viewer', () => viewer(route))]).toEqual([route, ['1', '2', '3']]);
+  expect(
+    await readBy('editor', () => as('editor')('PATCH /entity/patients/3', { ward: 30 })),
+  ).toEqual(['3']);
+  await client.end();
+  const { lines } = (await as('root')('GET /api/admin/audit')).json;
+  for (const entry of lines.map((line: string) => JSON.parse(line) as { event: string }))
+    if (entry.event === 'ROWS_READ')
+      expect(JSON.stringify(entry)).toMatch(
+        /"table":"patients","rows":\[("[\w-]{16}",?)+\],"previous"/,
+      );
+});
+
+test('a row that a policy hides is not listed', async () => {
+  await sql(
+    'root',
+    `CREATE TABLE notes (id int PRIMARY KEY, owner text) WITH (audit); INSERT INTO notes VALUES (1, 'viewer'), (2, 'other');
+    ALTER TABLE notes ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON notes USING (owner = current_user)`,
+  );
+  expect(
+    await readBy('viewer', () => sql('viewer', 'SELECT * FROM notes'), ['1', '2'], 'notes'),
+  ).toEqual(['1']);
+});
+
+test('documents, edges, partitions and large reads are recorded', async () => {
+  await as('root')('POST /collections', { name: 'docs' });
+  await as('root')('POST /collections', { name: 'knows', type: 'edge' });
+  await aql('root', 'FOR i IN 1..10001 INSERT { _key: TO_STRING(i) } INTO docs');
+  await aql(
+    'root',
+    `FOR i IN 1..2 INSERT { _key: TO_STRING(i), _from: CONCAT('docs/', i), _to: 'docs/3' } INTO knows`,
+  );
+  await sql(
+    'root',
+    `ALTER TABLE docs SET (audit = on); ALTER TABLE knows SET (audit = on);
+    CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id); ALTER TABLE parts SET (audit = on);
+    CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (9); INSERT INTO parts VALUES (1), (2)`,
+  );
+  const traverse = () => aql('viewer', `FOR v IN 1 OUTBOUND 'docs/1' knows RETURN v`);
+  expect(await readBy('viewer', traverse, ['1', '2'], 'knows')).toEqual(['1']);
+  expect(await readBy('viewer', traverse, ['2', '3'], 'docs')).toEqual(['3']);
+  expect(
+    await readBy(
+      'viewer',
+      () => sql('viewer', 'SELECT * FROM low WHERE id = 2'),
+      ['1', '2'],
+      'low',
+    ),
+  ).toEqual(['2']);
+  expect(
+    (await as('owner')('POST /query/sql', { query: 'ALTER TABLE parts DETACH PARTITION low' }))
+      .status,
+  ).toBe(403);
+  await aql('editor', 'RETURN MAX(FOR d IN docs RETURN d._key)');
+  expect(await search('user=editor&table=docs')).toContainEqual(
+    expect.objectContaining({ all_rows: true }),
+  );
+  expect((await as('owner')('PATCH /collections/docs', { name: 'papers' })).status).toBe(200);
+  expect(
+    await readBy('viewer', () => as('viewer')('GET /entity/papers/5'), ['5'], 'papers'),
+  ).toEqual(['5']);
+});
+
+test('an owner can neither end the audit nor escape it', async () => {
+  await sql(
+    'root',
+    'CREATE TABLE kept (id int PRIMARY KEY); INSERT INTO kept VALUES (1); ALTER TABLE kept SET (audit = on)',
+  );
+  const owner = await connectSql(server.running.port, { user: 'owner', password, database: 'own' });
+  for (const statement of [
+    'ALTER TABLE kept RESET (audit)',
+    'ALTER TABLE kept SET (fillfactor = 50, audit = off)',
+    'CREATE TABLE loud (id int) WITH (audit)',
+  ])
+    expect(await outcomeOf(owner.query(statement))).toBe('42501');
+  await owner.query('ALTER TABLE kept RENAME TO moved; ALTER TABLE moved ALTER id TYPE bigint');
+  const read = () => readBy('owner', () => owner.query('SELECT * FROM moved'), ['1'], 'moved');
+  expect(await read()).toEqual(['1']);
+  await sql('root', 'ALTER TABLE moved RESET (audit)');
+  expect(await read()).toEqual([]);
+  expect(await search('event=ACCESS_CHANGED&text=reset')).toHaveLength(1);
+  await owner.end();
+});
+
+test('reads are refused while the log cannot be written', async () => {
+  const record = vi
+    .spyOn(AuditLog.prototype, 'record')
+    .mockRejectedValue(themisError('DISK_FULL', { message: 'full' }));
+  const status = async (path: string) => (await as('viewer')(`GET /entity/${path}`)).status;
+  await expect.poll(() => status('patients/1'), { timeout: 60_000 }).toBe(507);
+  expect(await status('visits/7')).toBe(200);
+  record.mockRestore();
+  await expect.poll(() => status('patients/1'), { timeout: 60_000 }).toBe(200);
+});
+
+test('a search pages through the logs of all nodes', async () => {
+  const cluster = await SimulatedCluster.start(3, { 'cluster.shards': 3 });
+  const leader = await cluster.leader();
+  for (const query of [
+    'CREATE TABLE t (id int PRIMARY KEY) WITH (audit, shard_key = id)',
+    'INSERT INTO t VALUES (1), (2)',
+  ])
+    expect((await leader.send('POST', '/query/sql', { json: { query } })).status).toBe(200);
+  const [key] = (await leader.aql('FOR r IN t FILTER r.id == 1 RETURN r._key')).json.results;
+  await cluster.sleep(2000);
+  const pages = async (conditions: string): Promise<{ node: number; time: string }[]> => {
+    const all = [];
+    for (let cursor: string | undefined = ''; cursor !== undefined;) {
+      const path: string = `/api/admin/audit/cluster?limit=2&cursor=${cursor}&${conditions}`;
+      const { json } = await leader.send('GET', path);
+      all.push(...json.entries);
+      cursor = json.next;
+    }
+    return all;
+  };
+  const sinceMs = Date.parse((await pages('event=ROWS_READ'))[0]!.time) + 1;
+  for (const node of [...cluster.nodes, ...cluster.nodes]) {
+    await node.aql('FOR r IN t RETURN r');
+    await cluster.sleep(2000);
+  }
+  const entries = await pages(
+    `namespace=default&row=${encodeURIComponent(key)}&since_ms=${sinceMs}`,
+  );
+  expect(entries.map(({ node }) => node)).toEqual([3, 2, 1, 3, 2, 1]);
+  expect(await pages('namespace=default&row=3')).toEqual([]);
+});

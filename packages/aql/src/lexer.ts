@@ -1,3 +1,4 @@
+import type { Steps } from '@themisdb/base';
 import { hashStep, T, wordKind } from './token.ts';
 
 /**
@@ -35,7 +36,7 @@ export function* tokenizeIncrementally(
   text: string,
   tokensMax: number,
   tokensTogether: number,
-): Generator<void, Tokens, void> {
+): Steps<Tokens> {
   const lexer = new Lexer(text, tokensMax);
   while (!lexer.run(tokensTogether)) yield;
   return lexer;

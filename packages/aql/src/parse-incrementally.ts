@@ -1,4 +1,4 @@
-import { isThemisError } from '@themisdb/base';
+import { isThemisError, type Steps } from '@themisdb/base';
 import type { Query } from './ast.ts';
 import type { Cursor, Element } from './cursor.ts';
 import { tokenizeIncrementally, type Tokens } from './lexer.ts';
@@ -22,7 +22,7 @@ export interface IncrementalParseOptions extends ParseOptions {
 export function* parseIncrementally(
   text: string,
   options: IncrementalParseOptions = {},
-): Generator<void, Query, void> {
+): Steps<Query> {
   const { tokensTogether = 2000, ...others } = options;
   const limits = limitsFor(text, others);
   const tokens = yield* tokenizeIncrementally(text, limits.tokensMax, tokensTogether);
@@ -43,11 +43,7 @@ interface OpenBracket {
   elementStart: number;
 }
 
-function* parseLongLists(
-  cursor: Cursor,
-  { kinds }: Tokens,
-  tokensTogether: number,
-): Generator<void, void, void> {
+function* parseLongLists(cursor: Cursor, { kinds }: Tokens, tokensTogether: number): Steps<void> {
   const closes = closingBrackets(kinds);
   const open: OpenBracket[] = [];
   let yieldedAt = 0;

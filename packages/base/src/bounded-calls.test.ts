@@ -43,7 +43,7 @@ test('searches for long patterns agree with the native ones', longTest, () => {
         const wanted = text.slice(start, start + length) + suffix;
         for (const from of [0, start, start + 1])
           expect(indexOfText(text, wanted, from)).toBe(text.indexOf(wanted, from));
-        expect(searchTextBackwards(text, wanted, { work() {} }).next().value).toBe(
+        expect(searchTextBackwards(text, wanted, { work: () => false }).next().value).toBe(
           text.lastIndexOf(wanted),
         );
       }
@@ -53,9 +53,7 @@ test('the worst case of a search takes linear work', () => {
   const text = 'a'.repeat(200_000);
   const half = 'a'.repeat(20_000);
   let units = 0;
-  expect(indexOfText(text, `${half}b${half}`, 0, { work: (more) => void (units += more) })).toBe(
-    -1,
-  );
+  expect(indexOfText(text, `${half}b${half}`, 0, { work: (more) => (units += more) < 0 })).toBe(-1);
   expect(units).toBeGreaterThan(text.length / 8);
   expect(units).toBeLessThan(text.length);
 });

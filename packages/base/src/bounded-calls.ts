@@ -2,6 +2,7 @@
 // input or takes linear time instead. The linter and the package `tidy` forbid these calls elsewhere.
 // Key derivation needs Node.js, and is bounded in the package `auth`.
 /* eslint-disable no-restricted-properties */
+import { runToCompletion, unmetered, type Meter, type Steps } from './long-work/steps.ts';
 import { assert } from './assert.ts';
 import { ThemisError } from './error.ts';
 
@@ -73,25 +74,15 @@ export const nativeSearchMax = 250;
 const backwardComparisonsMax = 2 ** 20;
 const searchStepLength = 4_096;
 
-export interface WorkMeter {
-  /** Counts units of about 20 ns. It can throw, or return true to ask for a pause. */
-  work(units: number): boolean | void;
-}
-
-const unmetered: WorkMeter = { work() {} };
-
 /** Like `indexOf`, in linear time. */
 export function indexOfText(
   text: string,
   wanted: string,
   from: number = 0,
-  meter: WorkMeter = unmetered,
+  meter: Pick<Meter, 'work'> = unmetered,
 ): number {
   if (wanted.length <= nativeSearchMax) return text.indexOf(wanted, from);
-  for (const steps = searchText(text, wanted, from, meter); ;) {
-    const next = steps.next();
-    if (next.done === true) return next.value;
-  }
+  return runToCompletion(searchText(text, wanted, from, meter));
 }
 
 /** Like `indexOfText`, and yields when the meter asks for a pause. */
@@ -99,10 +90,10 @@ export function* searchText(
   text: string,
   wanted: string,
   from: number,
-  meter: WorkMeter,
-): Generator<void, number, void> {
+  meter: Pick<Meter, 'work'>,
+): Steps<number> {
   const start = text.indexOf(wanted.slice(0, nativeSearchMax), from);
-  if (meter.work(Math.max(0, (start < 0 ? text.length : start) - from) >> 6) === true) yield;
+  if (meter.work(Math.max(0, (start < 0 ? text.length : start) - from) >> 6)) yield;
   if (start < 0 || wanted.length <= nativeSearchMax) return start;
   const end = yield* endOfMatch(text.slice(start), wanted, false, meter);
   return end < 0 ? -1 : start + end - wanted.length;
@@ -112,8 +103,8 @@ export function* searchText(
 export function* searchTextBackwards(
   text: string,
   wanted: string,
-  meter: WorkMeter,
-): Generator<void, number, void> {
+  meter: Pick<Meter, 'work'>,
+): Steps<number> {
   if (wanted.length <= 1 || text.length * wanted.length <= backwardComparisonsMax)
     return text.lastIndexOf(wanted);
   const end = yield* endOfMatch(text, wanted, true, meter);
@@ -125,8 +116,8 @@ function* endOfMatch(
   text: string,
   wanted: string,
   isBackwards: boolean,
-  meter: WorkMeter,
-): Generator<void, number, void> {
+  meter: Pick<Meter, 'work'>,
+): Steps<number> {
   if (wanted.length > text.length) return -1;
   const unitAt = (of: string, i: number): number =>
     of.charCodeAt(isBackwards ? of.length - 1 - i : i);
@@ -140,12 +131,12 @@ function* endOfMatch(
   };
   for (let i = 1; i < wanted.length; i++) {
     borders[i] = extend(borders[i - 1]!, unitAt(wanted, i));
-    if (i % searchStepLength === 1 && meter.work(stepUnits(wanted.length - i)) === true) yield;
+    if (i % searchStepLength === 1 && meter.work(stepUnits(wanted.length - i))) yield;
   }
   for (let i = 0, matched = 0; i < text.length; i++) {
     matched = extend(matched, unitAt(text, i));
     if (matched === wanted.length) return i + 1;
-    if ((i + 1) % searchStepLength === 0 && meter.work(stepUnits(i + 1)) === true) yield;
+    if ((i + 1) % searchStepLength === 0 && meter.work(stepUnits(i + 1))) yield;
   }
   return -1;
 }

@@ -44,6 +44,7 @@ export { InFlightList } from './in-flight-list.ts';
 export { preciseNowMs } from './precise-time.ts';
 export { prefetch } from './prefetch.ts';
 export { shortestFloat4, tryParseFloat4s } from './float4.ts';
+export * from './long-work/steps.ts';
 export { LongWork, shortRequestMs } from './long-work.ts';
 export { Pacer } from './pacer.ts';
 export { TimeSlice } from './time-slice.ts';

@@ -59,7 +59,7 @@ export { MergeSorter } from './runtime/merge-sort.ts';
 export { engineValue } from './runtime/params.ts';
 export { QueryLocalCache } from './runtime/query-local-cache.ts';
 export { integersBetween } from './runtime/range.ts';
-export { EvaluationSuspended, ReplayLog, resume, settle, type Steps } from './runtime/steps.ts';
+export { EvaluationSuspended, ReplayLog, resume, settle } from './runtime/steps.ts';
 export { type PatternSyntax, prefixOf, textAfter } from './runtime/text-prefix.ts';
 export { identityKey } from './runtime/identity-key.ts';
 export { valueBytes } from './runtime/value-bytes.ts';

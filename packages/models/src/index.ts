@@ -39,13 +39,6 @@ export { vectorQueryOf } from './vector/vector-search.ts';
 export { earthRadius } from './geo/vector.ts';
 export { isMeasurable, mustVector } from './vector/vector-value.ts';
 export { analyseValue, type AnalysedValue } from './text/analysed-value.ts';
-export {
-  mapInSteps,
-  runToCompletion,
-  unmetered,
-  type Meter,
-  type Steps,
-} from './contract/meter.ts';
 export { unitsOfToken, type Analyzer, type Token } from './text/analyzer.ts';
 export { analyzerNames, analyzerOf, defaultTextAnalyzer } from './text/analyzers.ts';
 export { marked, matchRangesOf } from './text/highlight.ts';

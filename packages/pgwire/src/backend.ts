@@ -1,8 +1,7 @@
-import { ByteWriter, utf8Write, type Value } from '@themisdb/base';
+import { ByteWriter, utf8Write, type Value, type Steps } from '@themisdb/base';
 import {
   mustFitRow,
   types,
-  type CallSteps,
   type SqlContext,
   type SqlErrorFields,
   type SqlType,
@@ -155,7 +154,7 @@ export class MessageWriter {
     columns: readonly ResultColumn[],
     formats: Formats,
     context: SqlContext,
-  ): CallSteps<void> | undefined {
+  ): Steps<void> | undefined {
     const out = this.#out;
     this.#begin('D');
     this.#int16(columns.length);
@@ -173,7 +172,7 @@ export class MessageWriter {
     beginning: Uint8Array,
     from: number,
     ...[row, columns, formats, context]: Parameters<MessageWriter['dataRow']>
-  ): CallSteps<void> {
+  ): Steps<void> {
     const pieces = [beginning];
     let length = beginning.length;
     for (let i = from; i < columns.length; i++) {

@@ -8,6 +8,7 @@ import {
   type MutableObject,
   type TextPosition,
   type Value,
+  type Steps,
 } from '@themisdb/base';
 import { themisError, type ErrorCode } from './errors.ts';
 import { NameTrie, type NameNode } from './json-names.ts';
@@ -75,7 +76,7 @@ export function* parseJsonInSteps(
   input: string | Uint8Array,
   limits?: Partial<JsonLimits>,
   charge?: ChargeBytes,
-): Generator<void, Value, void> {
+): Steps<Value> {
   if (input.length <= longJsonText) return parseJson(input, limits, charge);
   const text = typeof input === 'string' ? input : decodeUtf8(input);
   if (typeof input === 'string') checkSurrogates(input);
@@ -215,7 +216,7 @@ export class JsonParser {
    * Open arrays and objects are kept on an explicit stack, so that parsing can pause between any two
    * values.
    */
-  *parseInSteps(text: string, charge?: ChargeBytes): Generator<void, Value, void> {
+  *parseInSteps(text: string, charge?: ChargeBytes): Steps<Value> {
     this.#begin(text, 0, text.length, charge);
     const open: OpenValue[] = [];
     let stepEnd = stepUnits;

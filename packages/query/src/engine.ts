@@ -13,6 +13,7 @@ import {
   type Awaitable,
   type Holder,
   type Value,
+  type Steps,
 } from '@themisdb/base';
 import { positionAt, type Span } from '@themisdb/aql';
 import { indexKinds } from '@themisdb/models';
@@ -472,7 +473,7 @@ class Engine implements QueryEngine {
 
   /** Runs `steps` to completion in slices of `planSliceMs`. Each slice starts with `check`, which may throw. */
   async #withPauses<T>(
-    steps: Generator<void, T, void>,
+    steps: Steps<T>,
     { name, holder }: Pick<QuerySettings, 'name' | 'holder'>,
     check: () => void,
   ): Promise<T> {

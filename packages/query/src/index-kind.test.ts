@@ -1,11 +1,11 @@
-import { makeObject, type Value } from '@themisdb/base';
+import { makeObject, type Value, immediately, type Reads } from '@themisdb/base';
 import {
   indexKinds,
   type IndexScope,
   type PlanExpression,
   type PlannedIndexKind,
 } from '@themisdb/models';
-import { immediately, type Reads, type SegmentIndex } from '@themisdb/storage';
+import type { SegmentIndex } from '@themisdb/storage';
 import type { IndexInfo } from '@themisdb/catalog';
 import { expect, test } from 'vitest';
 import { TestDatabase } from './testing/test-database.ts';

@@ -1,4 +1,5 @@
 import { LRUCache } from 'lru-cache';
+import type { Steps } from '@themisdb/base';
 import { parse, parseIncrementally, visit, type Query } from '@themisdb/aql';
 import { queryAccess } from './query-access.ts';
 import type { ParsedQuery } from './contract/query-engine.ts';
@@ -44,7 +45,7 @@ export class SyntaxTreeCache {
   }
 
   /** Like `of`, but yields periodically while parsing a long text. */
-  *read(text: string): Generator<void, Query, void> {
+  *read(text: string): Steps<Query> {
     if (this.isQuick(text)) return this.of(text);
     const tree = yield* parseIncrementally(text, { textLengthMax: this.#textLengthMax });
     return this.#keep(text, tree);

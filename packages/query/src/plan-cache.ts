@@ -1,5 +1,13 @@
 import { LRUCache } from 'lru-cache';
-import { equalValues, isArray, thresholds, typeRank, type Clock, type Value } from '@themisdb/base';
+import {
+  equalValues,
+  isArray,
+  thresholds,
+  typeRank,
+  type Clock,
+  type Value,
+  type Steps,
+} from '@themisdb/base';
 import { parse, type Query } from '@themisdb/aql';
 import {
   isReadByQuery,
@@ -240,7 +248,7 @@ export class PlanCache {
    *
    * @param loaded The samples that were read for this request. They serve it even if the cache has dropped them.
    */
-  *prepare(request: PlanRequest, loaded: readonly Sample[] = []): Generator<void, Prepared, void> {
+  *prepare(request: PlanRequest, loaded: readonly Sample[] = []): Steps<Prepared> {
     const params = engineParams(request);
     const catalog = this.#catalogOf(request);
     const tree =
@@ -332,7 +340,7 @@ export class PlanCache {
     request: PlanRequest,
     params: Params,
     loaded: readonly Sample[],
-  ): Generator<void, Omit<CachedPlan, 'reads'>, void> {
+  ): Steps<Omit<CachedPlan, 'reads'>> {
     const { options } = request;
     const bound =
       request.sql?.bind(catalog, request.joinsSubqueries === true) ??
@@ -489,7 +497,7 @@ function* bindAql(
   { text, namespace, hasSqlComparisons }: QueryRequest,
   params: Params,
   parser: SqlParser | undefined,
-): Generator<void, BoundPlan, void> {
+): Steps<BoundPlan> {
   checkSize(ast, text);
   checkCopies(ast, text);
   yield;

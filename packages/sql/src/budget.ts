@@ -13,8 +13,15 @@
  *
  * `routines/budget.test.ts` checks these rules for all routines, and `routines/stalls.test.ts` checks the time of a unit.
  */
-import { isArray, isObject, type Value } from '@themisdb/base';
-import type { CallSteps, OutputFormats, SqlCatalog, SqlContext, SqlType } from './contract.ts';
+import {
+  isArray,
+  isObject,
+  type Value,
+  type Steps,
+  runToCompletion,
+  type Meter,
+} from '@themisdb/base';
+import type { OutputFormats, SqlCatalog, SqlContext, SqlType } from './contract.ts';
 import { sqlError } from './errors.ts';
 import { innerArray } from './dimensions.ts';
 
@@ -149,6 +156,16 @@ export function spend(context: SqlContext, units: number): void {
   budgetOf(context).spend(units);
 }
 
+/** A meter that spends a multiple of the units that it is told, and never asks for a pause. */
+export function spendingMeter(context: SqlContext, factor: number): Pick<Meter, 'work'> {
+  return {
+    work(units) {
+      spend(context, factor * units);
+      return false;
+    },
+  };
+}
+
 /** Returns the units for one pass over a value. A part that occurs twice counts twice. It may stop above `room`. */
 export type Measure = (value: Value, room: number) => number;
 
@@ -277,13 +294,6 @@ export function keptBytes(value: Value): number {
 }
 
 /** Runs steps in time slices, if the context can pause. */
-export function inSteps<T>(steps: CallSteps<T>, context: SqlContext): T {
-  return context.finish ? context.finish(steps) : withoutPause(steps);
-}
-
-export function withoutPause<T>(steps: CallSteps<T>): T {
-  for (;;) {
-    const next = steps.next();
-    if (next.done === true) return next.value;
-  }
+export function inSteps<T>(steps: Steps<T>, context: SqlContext): T {
+  return context.finish ? context.finish(steps) : runToCompletion(steps);
 }

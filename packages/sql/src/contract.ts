@@ -25,7 +25,7 @@
  * | record, composite types | an array of the fields; see `describedRecord` for a record whose fields are not known in advance |
  */
 import type { Node } from '@pgsql/types';
-import type { Value } from '@themisdb/base';
+import type { Value, Steps, Meter } from '@themisdb/base';
 import type { columnTypeNames } from '@themisdb/protocol';
 
 /** One statement of a parsed text. */
@@ -68,7 +68,7 @@ export interface SqlCatalog {
 }
 
 /** The surroundings of an evaluation. */
-export interface SqlContext {
+export interface SqlContext extends Pick<Meter, 'charge'>, Partial<Pick<Meter, 'work'>> {
   /** The value of the setting `TimeZone`. */
   readonly timeZone: string;
   /** Undefined if all formats are the defaults. */
@@ -83,19 +83,12 @@ export interface SqlContext {
   random(): number;
   /** Bytes that are fit for keys and salts. */
   randomBytes(length: number): Uint8Array;
-  /** Called before a large result is built. It throws if the memory is not available. A negative amount returns a charge. */
-  charge(bytes: number): void;
-  /** Is told the work of each call, so that the caller can yield between calls. See budget.ts. */
-  work?(units: number): void;
   /** Runs the steps of a call in time slices. It may unwind the call, so their result must be that of the whole call. */
-  readonly finish?: (<T>(steps: CallSteps<T>) => T) | undefined;
+  readonly finish?: (<T>(steps: Steps<T>) => T) | undefined;
   /** Sends the client a warning, once in each session. */
   readonly warn?: ((message: string) => void) | undefined;
   readonly catalog: SqlCatalog;
 }
-
-/** A computation that yields wherever it can be interrupted. */
-export type CallSteps<T = Value> = Generator<void, T, void>;
 
 /** The settings `IntervalStyle`, `bytea_output` and `extra_float_digits`, and the part of `DateStyle` that concerns input. */
 export interface OutputFormats {
@@ -308,7 +301,7 @@ export interface RoutineFlags {
   readonly passes?: number;
   /** Whether the routine takes arrays of several dimensions as they are. By default it receives their elements in a list. */
   readonly isShaped?: boolean;
-  /** Whether the routine returns the `CallSteps` that compute its result. */
+  /** Whether the routine returns the `Steps` that compute its result. */
   readonly isInterruptible?: boolean;
   /** Whether PostgreSQL 15 lacks the function. A schema for that version may define its own, which then takes precedence. */
   readonly isNewer?: boolean;

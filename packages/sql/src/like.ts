@@ -1,5 +1,5 @@
 /** The LIKE matcher of SQL, AQL and full-text search. */
-import { indexOfText, nativeSearchMax, searchText } from '@themisdb/base';
+import { indexOfText, nativeSearchMax, searchText, type Meter, type Steps } from '@themisdb/base';
 import { sqlError } from './errors.ts';
 
 export type LikePart = string | typeof oneCharacter | typeof anyCharacters;
@@ -35,8 +35,8 @@ export function parseLike(pattern: string, dialect: 'sql' | 'aql'): readonly Lik
 export function* matchLike(
   text: string,
   parts: readonly LikePart[],
-  meter: { work(units: number): boolean | void },
-): Generator<void, boolean, void> {
+  meter: Pick<Meter, 'work'>,
+): Steps<boolean> {
   let at = 0;
   let part = 0;
   let resumePart = -1;
@@ -54,7 +54,7 @@ export function* matchLike(
       units += ((resumeAt < 0 ? text.length : resumeAt) - at) >> 6;
       at = resumeAt;
     }
-    if (meter.work(units) === true) yield;
+    if (meter.work(units)) yield;
     if (at < 0) return false;
     if (wanted === anyCharacters) {
       if (part === parts.length - 1) return true;

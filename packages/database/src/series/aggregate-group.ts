@@ -1,14 +1,12 @@
-import type { TimeSlice } from '@themisdb/base';
+import type { TimeSlice, Meter, Steps } from '@themisdb/base';
 import {
   bucketStart,
   nextBucket,
   SeriesAggregate,
   type AggregateColumns,
   type AggregateRequest,
-  type Meter,
   type Neighbours,
   type Point,
-  type Steps,
 } from '@themisdb/models';
 import type { PointRange, PointTotals } from '@themisdb/storage';
 import type { FoundSeries } from './find-series.ts';

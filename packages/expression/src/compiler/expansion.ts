@@ -1,4 +1,4 @@
-import { isArray, thresholds, type Value } from '@themisdb/base';
+import { isArray, thresholds, type Value, type Steps } from '@themisdb/base';
 import {
   type ArrayTest,
   type Expansion,
@@ -11,7 +11,7 @@ import type { Evaluate, EvaluationContext, Row } from '../runtime/contract.ts';
 import { toInteger, truthy } from '../runtime/convert.ts';
 import { flatten } from '../runtime/flatten.ts';
 import { compileQuantifier } from './quantifier.ts';
-import { resume, settle, type Steps } from '../runtime/steps.ts';
+import { resume, settle } from '../runtime/steps.ts';
 import { numberedBytes, valueBytes } from '../runtime/value-bytes.ts';
 import { hasPart } from '../tree/map-node.ts';
 

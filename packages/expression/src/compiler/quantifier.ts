@@ -1,4 +1,4 @@
-import { isArray, thresholds, type Value } from '@themisdb/base';
+import { isArray, thresholds, type Value, type Steps } from '@themisdb/base';
 import type { ArrayComparison, Quantifier, Satisfies } from '../tree/expression.ts';
 import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { comparisonTest } from './compare.ts';
@@ -6,7 +6,7 @@ import type { EvaluationContext, Row } from '../runtime/contract.ts';
 import { toInteger, truthy } from '../runtime/convert.ts';
 import { includesValue } from '../runtime/list-search.ts';
 import { rangeBounds } from '../runtime/range.ts';
-import { resume, settle, type Steps } from '../runtime/steps.ts';
+import { resume, settle } from '../runtime/steps.ts';
 
 /** The number of elements that must match for a quantified condition to be true. */
 export interface MatchCount {

@@ -8,11 +8,10 @@ import {
   operandsOf,
   isCallOf,
 } from '../tree/expression.ts';
-import { digitsAttribute, isArray, type Value, objectFrom } from '@themisdb/base';
+import { digitsAttribute, isArray, type Value, objectFrom, type Steps } from '@themisdb/base';
 import {
   implementationOf,
   utcContext,
-  type CallSteps,
   type SqlCatalog,
   type SqlContext,
   type Routine,
@@ -161,7 +160,7 @@ class CallContext implements SqlContext {
     return randomSourceOf(this.#context).randomBytes(length);
   }
 
-  finish<T>(steps: CallSteps<T>): T {
+  finish<T>(steps: Steps<T>): T {
     return settleCall(steps, this.#context);
   }
 
@@ -175,8 +174,8 @@ class CallContext implements SqlContext {
     this.#context.session?.warn?.(message);
   }
   /** Routines count their worst case, and most calls take a fraction of it. */
-  work(units: number): void {
-    this.#context.work(Math.ceil(units / 2));
+  work(units: number): boolean {
+    return this.#context.work(Math.ceil(units / 2));
   }
 }
 

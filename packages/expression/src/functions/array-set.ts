@@ -1,9 +1,9 @@
-import { compareValues, isArray, type Value } from '@themisdb/base';
+import { compareValues, isArray, type Value, type Steps } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { truthy } from '../runtime/convert.ts';
 import { KeySet } from '../runtime/key-table.ts';
 import { sortInSteps } from '../runtime/large-value.ts';
-import { settle, type Steps } from '../runtime/steps.ts';
+import { settle } from '../runtime/steps.ts';
 import { hashUnits, keysOf, type ValueKey } from '../runtime/value-key.ts';
 import type { AqlFunction } from './contract.ts';
 import {

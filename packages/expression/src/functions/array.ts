@@ -1,4 +1,4 @@
-import { compareValues, isArray, isObject, type Value } from '@themisdb/base';
+import { compareValues, isArray, isObject, type Value, type Steps } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger, toNumber, toNumeric, toText, truthy } from '../runtime/convert.ts';
@@ -7,7 +7,7 @@ import { flatten } from '../runtime/flatten.ts';
 import { includesValue, indexOfValue } from '../runtime/list-search.ts';
 import { sortInSteps } from '../runtime/large-value.ts';
 import { checkRangeLength, evaluateRange } from '../runtime/range.ts';
-import { settle, type Steps } from '../runtime/steps.ts';
+import { settle } from '../runtime/steps.ts';
 import { keysOf } from '../runtime/value-key.ts';
 import { characterCount, unitIndex } from './characters.ts';
 import type { AqlFunction } from './contract.ts';

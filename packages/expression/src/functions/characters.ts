@@ -1,5 +1,5 @@
+import type { Steps } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import type { Steps } from '../runtime/steps.ts';
 
 // Characters are Unicode code points; JavaScript strings count UTF-16 units, which differ past
 // U+FFFF. Strings are well formed, so a high surrogate is always followed by a low one.

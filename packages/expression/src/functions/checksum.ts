@@ -1,7 +1,6 @@
-import { utf8Encode, type Value } from '@themisdb/base';
+import { utf8Encode, type Value, type Steps } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toText } from '../runtime/convert.ts';
-import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { defineSteps } from './define.ts';
 

@@ -1,6 +1,6 @@
 import { calendar } from '@themisdb/sql';
-import { isArray, isNumber, makeObject, objectFrom, type Value } from '@themisdb/base';
-import { mapInSteps, tryStoredTimestamp } from '@themisdb/models';
+import { isArray, isNumber, makeObject, objectFrom, type Value, mapInSteps } from '@themisdb/base';
+import { tryStoredTimestamp } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
 import { settle } from '../runtime/steps.ts';

@@ -3,7 +3,7 @@
 // their operators with these functions. A result is a number if the operands were numbers and it can be
 // represented exactly. Otherwise it is a string.
 
-import { compareValues, isArray, isNumber, type Value } from '@themisdb/base';
+import { compareValues, isArray, isNumber, type Value, type Steps } from '@themisdb/base';
 import {
   divideToDigits,
   significandOf,
@@ -18,7 +18,6 @@ import { decimals } from '@themisdb/sql';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toNumeric } from '../runtime/convert.ts';
 import { sortInSteps } from '../runtime/large-value.ts';
-import type { Steps } from '../runtime/steps.ts';
 import type { Accumulator, AggregateFunction } from './aggregates.ts';
 import type { AqlFunction } from './contract.ts';
 import {

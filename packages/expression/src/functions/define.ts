@@ -1,9 +1,9 @@
-import { fromDouble, type Numeric, type Value, type ValueObject } from '@themisdb/base';
+import { fromDouble, type Numeric, type Value, type ValueObject, type Steps } from '@themisdb/base';
 import type { ErrorCode } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { countCast, textTooLong, textUnitsMax, toText } from '../runtime/convert.ts';
 import { checkArrayLength } from '../runtime/range.ts';
-import { settle, type Steps } from '../runtime/steps.ts';
+import { settle } from '../runtime/steps.ts';
 import { convertInPieces } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 

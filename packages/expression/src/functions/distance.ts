@@ -1,8 +1,8 @@
-import { isArray, isNumber, type Numeric, type Value } from '@themisdb/base';
+import { isArray, isNumber, type Numeric, type Value, type Steps } from '@themisdb/base';
 import { cosine, l1Distance, l2Distance, type Measure } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import { settle, type Steps } from '../runtime/steps.ts';
+import { settle } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { chargeElements, define, define2, finite, warned, wrongType } from './define.ts';
 

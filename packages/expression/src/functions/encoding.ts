@@ -1,6 +1,14 @@
 import { md5, sha1 } from '@noble/hashes/legacy.js';
 import { sha256, sha512 } from '@noble/hashes/sha2.js';
-import { crc32c, isThemisError, toBase64, toHex, utf8Encode, type Value } from '@themisdb/base';
+import {
+  crc32c,
+  isThemisError,
+  toBase64,
+  toHex,
+  utf8Encode,
+  type Value,
+  type Steps,
+} from '@themisdb/base';
 import { parseJsonInSteps, themisError } from '@themisdb/protocol';
 import {
   documentText,
@@ -13,7 +21,6 @@ import {
 import { randomSourceOf, type EvaluationContext } from '../runtime/contract.ts';
 import { toInteger, toText } from '../runtime/convert.ts';
 import { jsonInSteps, jsonOf } from '../runtime/json-steps.ts';
-import type { Steps } from '../runtime/steps.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import { checksumFunction, checksumOf, type Checksum } from './checksum.ts';
 import type { AqlFunction } from './contract.ts';

@@ -1,4 +1,4 @@
-import { isArray, objectFrom, type Value } from '@themisdb/base';
+import { isArray, objectFrom, type Value, type Steps } from '@themisdb/base';
 import {
   area,
   centroidDistance,
@@ -21,7 +21,7 @@ import {
   type GeoShape,
 } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import { settle, type Steps } from '../runtime/steps.ts';
+import { settle } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, define, finite, wrongType } from './define.ts';
 

@@ -5,11 +5,11 @@ import {
   isNumber,
   isObject,
   type Value,
+  type Steps,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { mustBeComparableAtOnce } from '../runtime/large-value.ts';
-import type { Steps } from '../runtime/steps.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import type { AqlFunction } from './contract.ts';
 import { defineSteps } from './define.ts';

@@ -1,4 +1,4 @@
-import { isArray, isObject, objectFrom, type Value } from '@themisdb/base';
+import { isArray, isObject, objectFrom, type Value, type Steps } from '@themisdb/base';
 import {
   analyzerOf,
   defaultTextAnalyzer,
@@ -7,7 +7,6 @@ import {
   patternOf,
 } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { chargeText, countedNames, defineSteps, wrongType } from './define.ts';
 

@@ -84,7 +84,10 @@ export const miscFunctions: readonly AqlFunction[] = [
       'Sleeps for the given number of seconds.',
       function* ([seconds], context) {
         if (typeof seconds !== 'number' || seconds < 0) return wrongType(context, 'SLEEP');
-        yield seconds * 1000;
+        // The steps that suspend an expression for the first time are discarded, and must not sleep.
+        yield;
+        context.sleepMs = seconds * 1000;
+        yield;
         return null;
       },
     ),

@@ -7,6 +7,7 @@ import {
   type MutableObject,
   type Value,
   type ValueObject,
+  type Steps,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
@@ -18,7 +19,7 @@ import {
   sortInSteps,
   textUnits,
 } from '../runtime/large-value.ts';
-import { settle, type Steps } from '../runtime/steps.ts';
+import { settle } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import {
   alias,

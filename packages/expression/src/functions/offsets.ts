@@ -1,7 +1,6 @@
-import { isArray, objectFrom, utf8Encode, type Value } from '@themisdb/base';
+import { isArray, objectFrom, utf8Encode, type Value, type Steps } from '@themisdb/base';
 import { analyzerOf, patternOf, matchRangesOf } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { defineSteps } from './define.ts';
 

@@ -1,8 +1,7 @@
-import { isNumber, type Value } from '@themisdb/base';
+import { isNumber, type Value, type Steps } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { textTooLong, textUnitsMax, toInteger, toText, truthy } from '../runtime/convert.ts';
 import { countSearch, tryRegex, type Regex } from '../runtime/regex.ts';
-import type { Steps } from '../runtime/steps.ts';
 import { charactersOf } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 import { chargeGrowth, define, defineSteps, warned, wrongType } from './define.ts';

@@ -1,7 +1,6 @@
-import { isObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { isObject, objectFrom, type Value, type ValueObject, type Steps } from '@themisdb/base';
 import { compileDocumentSchema, SchemaWork, type ValidateDocument } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { defineSteps, wrongType } from './define.ts';
 

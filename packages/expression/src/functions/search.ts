@@ -1,9 +1,8 @@
-import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
+import { isArray, isNumber, isObject, type Value, type Steps } from '@themisdb/base';
 import { bm25, scoreTexts, tfidf, type Scoring, type SearchedText } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toNumber, truthy } from '../runtime/convert.ts';
-import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { define, defineSteps, finite } from './define.ts';
 import { fusionFunction } from './fusion.ts';

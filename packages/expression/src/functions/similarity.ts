@@ -1,7 +1,6 @@
-import { isNumber, type Value } from '@themisdb/base';
+import { isNumber, type Value, type Steps } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger, toText } from '../runtime/convert.ts';
-import type { Steps } from '../runtime/steps.ts';
 import { codePoints } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 import { define1, defineSteps, finite, wrongType } from './define.ts';

@@ -38,7 +38,7 @@ function contextOf(
     timeZone,
     formats,
     charge: (bytes) => context.charge(bytes),
-    work: (units) => void context.work(units),
+    work: (units) => context.work(units),
     finish: (steps) => settleCall(steps, context),
   };
 }
@@ -160,7 +160,12 @@ export class SortingAccumulator implements Accumulator {
     const inner = this.#inner ?? this.#start(countValues(inputs));
     // All rows are added in one step. Collecting them is cheap, and the memory limit bounds it.
     let units = 0;
-    const counter = { work: (more: number) => mustFitBudget((units += more) - inner.bytes) };
+    const counter = {
+      work(more: number): boolean {
+        mustFitBudget((units += more) - inner.bytes);
+        return false;
+      },
+    };
     for (const [values] of inputs) inner.add(values, counter);
     return inner.result(contextOf(context, this.#spec));
   }

@@ -1,8 +1,15 @@
-import { compareValues, isArray, isNumber, type Numeric, type Value } from '@themisdb/base';
+import {
+  compareValues,
+  isArray,
+  isNumber,
+  type Numeric,
+  type Value,
+  type Steps,
+} from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { add, divide, multiply, subtract } from '../runtime/exact.ts';
 import { compareInSteps, sortInSteps } from '../runtime/large-value.ts';
-import { settle, type Steps } from '../runtime/steps.ts';
+import { settle } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, arrayExpected, define1, defineSteps, finite, warned, wrongType } from './define.ts';
 

@@ -6,12 +6,13 @@ import {
   searchText,
   searchTextBackwards,
   type Value,
+  mapInSteps,
+  type Steps,
 } from '@themisdb/base';
-import { mapInSteps } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { countedText, toInteger, toText, truthy } from '../runtime/convert.ts';
 import { compileLike, type TextTest } from '../runtime/like.ts';
-import { settle, type Steps } from '../runtime/steps.ts';
+import { settle } from '../runtime/steps.ts';
 import { characterCount, characterPosition, charactersOf, unitIndex } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 import { chargeGrowth, countedNames, define, defineSteps, finite, wrongType } from './define.ts';

@@ -1,7 +1,7 @@
-import { isArray, utf8Decode, utf8Encode, type Value } from '@themisdb/base';
+import { isArray, utf8Decode, utf8Encode, type Value, type Steps } from '@themisdb/base';
 import { toInteger, toText } from '../runtime/convert.ts';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import { settle, type Steps } from '../runtime/steps.ts';
+import { settle } from '../runtime/steps.ts';
 import { characterCount, isHighSurrogate, unitIndex, unitIndexFromEnd } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 import { chargeGrowth, converting, define, define1, define2, warned, wrongType } from './define.ts';

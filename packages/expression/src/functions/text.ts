@@ -1,4 +1,4 @@
-import { isArray, isObject, objectFrom, type Value } from '@themisdb/base';
+import { isArray, isObject, objectFrom, type Value, type Steps } from '@themisdb/base';
 import {
   analyseValue,
   analyzerOf,
@@ -12,7 +12,6 @@ import {
 } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { countedText } from '../runtime/convert.ts';
-import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { defineSteps, wrongType } from './define.ts';
 import { hasValueFunction } from './has-value.ts';

@@ -1,7 +1,7 @@
 import { Session, type Profiler } from 'node:inspector/promises';
-import { isThemisError, objectFrom, type Value } from '@themisdb/base';
+import { isThemisError, objectFrom, type Value, type Steps } from '@themisdb/base';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { resume, type Steps } from '../runtime/steps.ts';
+import { resume } from '../runtime/steps.ts';
 import { testContext } from '../testing/evaluate.ts';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { functionTable } from './table.ts';

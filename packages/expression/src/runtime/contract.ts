@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import type { Value, Meter } from '@themisdb/base';
 import type { ErrorCode } from '@themisdb/protocol';
 import type { Expression } from '../tree/expression.ts';
 import type { SqlContext, OutputFormats } from '@themisdb/sql';
@@ -17,7 +17,7 @@ export type Row = Value[];
 export type Evaluate = (row: Row, context: EvaluationContext) => Value;
 
 /** The services that a query execution provides to its expressions. */
-export interface EvaluationContext {
+export interface EvaluationContext extends Meter {
   /** The query's start time in fractional milliseconds since 1970, so that DATE_NOW() is constant within a query. */
   readonly nowMs: number;
   /** The current time outside a session, for `clock_timestamp()`. Default: `nowMs`. */
@@ -27,17 +27,12 @@ export interface EvaluationContext {
   randomBytes(length: number): Uint8Array;
   /** Records a warning (and throws AQL_WARNING when the query asked for failOnWarning). */
   warn(code: ErrorCode, message: string): void;
-  /** Charges transient memory, in bytes; throws QUERY_MEMORY past the limit. A negative amount returns an earlier charge. */
-  charge(bytes: number): void;
   /** Hash indexes of long arrays, from the keys of `keysOf` to element positions. Without them, an array is searched from its start. */
   readonly listIndexes: QueryLocalCache<readonly Value[], KeyTable<number>> | undefined;
   /** The most recent value of each expression that rarely changes, keyed by its compiled code or its routine. */
   readonly invariants: QueryLocalCache<object, InvariantValue>;
-  /**
-   * Accounts for work in units of about 20 ns, such as one loop iteration or sixteen copied characters. Returns true
-   * when the time slice is used up. `Steps` must then yield; other callers ignore the result.
-   */
-  work(units: number): boolean;
+  /** Set by `Steps` that want their next pause to last this long. */
+  sleepMs?: number | undefined;
   /** Whether the time slice has been exceeded so far that even a short expression should pause. */
   readonly isOverdue?: boolean;
   /** Starts a new time slice. Throws if the query was killed or has timed out. */

@@ -1,7 +1,7 @@
-import { isArray, type Value } from '@themisdb/base';
+import { isArray, type Value, type Steps } from '@themisdb/base';
 import type { EvaluationContext } from './contract.ts';
 import { checkArrayLength } from './range.ts';
-import { settle, type Steps } from './steps.ts';
+import { settle } from './steps.ts';
 
 /** FLATTEN(): removes `depth` levels of nesting. */
 export function flatten(

@@ -1,9 +1,9 @@
-import { isArray, makeObject, type Value, type ValueObject } from '@themisdb/base';
+import { isArray, makeObject, type Value, type ValueObject, type Steps } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import type { EvaluationContext } from './contract.ts';
 import { textTooLong, textUnitsMax } from './convert.ts';
 import { isContainer, isSmall } from './large-value.ts';
-import { settle, type Steps } from './steps.ts';
+import { settle } from './steps.ts';
 
 /** The JSON serialization mode. With `canonical`, equal values produce identical text. */
 export type JsonForm = 'plain' | 'canonical';

@@ -5,12 +5,13 @@ import {
   isArray,
   isObject,
   type Value,
+  type Steps,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { tokenShare } from '@themisdb/sql';
 import type { EvaluationContext } from './contract.ts';
 import { MergeSorter, type Order } from './merge-sort.ts';
-import { settle, type Steps } from './steps.ts';
+import { settle } from './steps.ts';
 import { comparedBytes, valueBytes } from './value-bytes.ts';
 
 // Time-sliced comparison of large values. Small values, the common case, take a direct fast path.

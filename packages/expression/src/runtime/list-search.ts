@@ -1,8 +1,8 @@
-import { thresholds, type Value } from '@themisdb/base';
+import { thresholds, type Value, type Steps } from '@themisdb/base';
 import type { EvaluationContext } from './contract.ts';
 import { KeyTable } from './key-table.ts';
 import { isContainer, textUnits } from './large-value.ts';
-import { settle, type Steps } from './steps.ts';
+import { settle } from './steps.ts';
 import { hashUnits, keyOf, keysOf } from './value-key.ts';
 
 /** Builds a membership test for a constant array. */

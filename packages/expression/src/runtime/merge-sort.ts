@@ -1,5 +1,5 @@
+import type { Steps } from '@themisdb/base';
 import type { EvaluationContext } from './contract.ts';
-import type { Steps } from './steps.ts';
 
 export type Order<T> = (a: T, b: T) => number;
 

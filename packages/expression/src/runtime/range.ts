@@ -1,10 +1,10 @@
-import { fromDouble, type Numeric, type Value } from '@themisdb/base';
+import { fromDouble, type Numeric, type Value, type Steps } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from './contract.ts';
 import { countedNumeric, toInteger, toNumeric } from './convert.ts';
 import { add, subtract } from './exact.ts';
 import { limitFor } from './large-value.ts';
-import { settle, type Steps } from './steps.ts';
+import { settle } from './steps.ts';
 
 /** The largest array that a range or a function builds. ArangoDB has the same limit for ranges. */
 export const rangeElementsMax = 10_000_000;

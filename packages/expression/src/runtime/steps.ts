@@ -1,12 +1,5 @@
-import type { Value } from '@themisdb/base';
-import type { CallSteps } from '@themisdb/sql';
+import type { Value, Steps } from '@themisdb/base';
 import type { Evaluate, EvaluationContext, Row } from './contract.ts';
-
-/**
- * A long computation, written as a generator. It reports its work through `context.work` and yields when its time slice
- * is used up. Yielding a number requests a sleep of that many milliseconds.
- */
-export type Steps<T = Value> = Generator<number | void, T, void>;
 
 /**
  * Suspension and replay of expressions. Compiled expressions are plain functions, which cannot pause. A long
@@ -92,11 +85,11 @@ export function settle<T>(steps: Steps<T>, context: EvaluationContext): T {
 }
 
 /** Like `settle`, for the steps of an SQL routine, which yield wherever they could be interrupted. */
-export function settleCall<T>(steps: CallSteps<T>, context: EvaluationContext): T {
+export function settleCall<T>(steps: Steps<T>, context: EvaluationContext): T {
   return settle(inTimeSlices(steps, context), context);
 }
 
-function* inTimeSlices<T>(steps: CallSteps<T>, context: EvaluationContext): Steps<T> {
+function* inTimeSlices<T>(steps: Steps<T>, context: EvaluationContext): Steps<T> {
   for (;;) {
     const next = steps.next();
     if (next.done === true) return next.value;
@@ -107,20 +100,11 @@ function* inTimeSlices<T>(steps: CallSteps<T>, context: EvaluationContext): Step
 function runFirstSlice<T>(steps: Steps<T>, context: EvaluationContext): T {
   let next = steps.next();
   while (next.done !== true) {
-    if (context.canPause) {
-      const { value } = next;
-      throw new EvaluationSuspended(typeof value === 'number' ? afterWait(value, steps) : steps);
-    }
+    if (context.canPause) throw new EvaluationSuspended(steps);
     context.nextTimeSlice();
     next = steps.next();
   }
   return next.value;
-}
-
-/** Yields the sleep that `steps` requested, and then continues them. */
-function* afterWait<T>(delayMs: number, steps: Steps<T>): Steps<T> {
-  yield delayMs;
-  return yield* steps;
 }
 
 /**

@@ -1,11 +1,17 @@
-import { compareValues, equalValues, objectFrom, Prng, type Value } from '@themisdb/base';
+import {
+  compareValues,
+  equalValues,
+  objectFrom,
+  Prng,
+  type Value,
+  type Steps,
+} from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
 import { randomValue } from '../testing/random-value.ts';
 import type { EvaluationContext } from './contract.ts';
 import { jsonInSteps } from './json-steps.ts';
 import { compareInSteps, isSmall, mustBeComparableAtOnce } from './large-value.ts';
-import type { Steps } from './steps.ts';
 import { runTimeSliced, testContext } from '../testing/evaluate.ts';
 import { keysOf, valueKey } from './value-key.ts';
 

@@ -6,10 +6,11 @@ import {
   type Numeric,
   type Value,
   type ValueObject,
+  type Steps,
 } from '@themisdb/base';
 import type { EvaluationContext } from './contract.ts';
 import { countIfSmall, isContainer, isSmall, sortInSteps, textUnits } from './large-value.ts';
-import { settle, type Steps } from './steps.ts';
+import { settle } from './steps.ts';
 
 /**
  * A primitive that represents a value as a Map or Set key. Two keys are equal exactly if their values

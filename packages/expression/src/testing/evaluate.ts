@@ -1,4 +1,4 @@
-import { Prng, type Value } from '@themisdb/base';
+import { Prng, type Value, type Steps } from '@themisdb/base';
 import { parseExpression } from '@themisdb/aql';
 import type { Expression } from '../tree/expression.ts';
 import { compileExpression } from '../compiler/compile.ts';
@@ -6,7 +6,6 @@ import type { CompileScope, EvaluationContext, Row } from '../runtime/contract.t
 import { toEngineValue } from '../runtime/engine-value.ts';
 import { mapOperands } from '../tree/map-node.ts';
 import { QueryLocalCache } from '../runtime/query-local-cache.ts';
-import type { Steps } from '../runtime/steps.ts';
 
 // For the tests of this package: evaluates the text of an expression.
 

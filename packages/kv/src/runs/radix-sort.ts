@@ -1,3 +1,4 @@
+import type { Steps } from '@themisdb/base';
 import { compareAt } from './block.ts';
 
 const insertionMax = 16;
@@ -31,7 +32,7 @@ export class RadixSort {
     this.#todo = [0, count, -4];
   }
 
-  *steps(): Generator<void, void> {
+  *steps(): Steps<void> {
     for (; this.#todo.length > 0; yield) this.#step();
   }
 

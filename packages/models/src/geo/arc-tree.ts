@@ -1,4 +1,4 @@
-import { mapInSteps, type Meter, type Steps } from '../contract/meter.ts';
+import { mapInSteps, type Meter, type Steps } from '@themisdb/base';
 import { arcOf, mayEnter, nearestOn, passes, tolerance, type Arc, type Ball } from './arc.ts';
 import { angle, between, chord, type Vector } from './vector.ts';
 

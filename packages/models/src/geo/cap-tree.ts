@@ -1,7 +1,7 @@
 // A packed tree of caps. Level 0 has a cap for each location, in the order of a k-d tree, so that neighbours in the list are
 // neighbours on earth. Cap number n of a higher level holds the caps 16n to 16n + 15 of the level below. The top level has
 // at most 16 caps.
-import type { Meter, Steps } from '../contract/meter.ts';
+import type { Meter, Steps } from '@themisdb/base';
 import { capAround, type Cap } from './cap.ts';
 
 export const fanOut = 16;

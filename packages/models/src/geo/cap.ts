@@ -1,5 +1,4 @@
-import { isArray, type Value, type ValueObject } from '@themisdb/base';
-import { unmetered } from '../contract/meter.ts';
+import { isArray, type Value, type ValueObject, unmetered } from '@themisdb/base';
 import { tolerance } from './arc.ts';
 import { sideOf, type Positions } from './geo-polygon.ts';
 import { geometriesOf, isCompound, shapeOf } from './geo-shape.ts';

@@ -1,5 +1,4 @@
-import { objectFrom, type Value } from '@themisdb/base';
-import type { Meter } from '../contract/meter.ts';
+import { objectFrom, type Value, type Meter } from '@themisdb/base';
 import { NotAShape } from './not-a-shape.ts';
 
 /** The maximum width of one polygon. A wider box is split, so that no part is as large as a hemisphere. */

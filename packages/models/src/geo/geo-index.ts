@@ -1,9 +1,8 @@
-import { objectFrom, type Value } from '@themisdb/base';
+import { objectFrom, type Value, StepMeter } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
 import { valueAt } from '@themisdb/storage';
 import type { PlannedIndexKind } from '../contract/index-planner.ts';
-import { Slices } from '../contract/meter.ts';
 import { geoPlanner } from './geo-planner.ts';
 import { geoSegments, locationOf } from './geo-segments.ts';
 import { isCompound, shapeOf, tryShapeInSteps } from './geo-shape.ts';
@@ -37,7 +36,7 @@ export const geoIndex: PlannedIndexKind = {
   // A parsed shape is cached, and so is the reason why it is invalid.
   precompute: (index) => (document) => {
     const place = locationIn(index, document);
-    return isCompound(place) ? tryShapeInSteps(place, new Slices()) : undefined;
+    return isCompound(place) ? tryShapeInSteps(place, new StepMeter()) : undefined;
   },
   check: (index) => (document) => {
     const place = locationIn(index, document);

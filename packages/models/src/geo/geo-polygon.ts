@@ -1,5 +1,4 @@
-import type { Value } from '@themisdb/base';
-import type { Meter, Steps } from '../contract/meter.ts';
+import type { Value, Meter, Steps } from '@themisdb/base';
 import { edgesIn, edgesNear } from './arc-tree.ts';
 import { crosses, isOn, middle } from './arc.ts';
 import { encloses, ringOf, selfCrossingOf, testRayFrom, type GeoRing } from './geo-ring.ts';

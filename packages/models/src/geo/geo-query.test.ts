@@ -1,6 +1,5 @@
-import { objectFrom } from '@themisdb/base';
+import { objectFrom, runToCompletion, type Meter } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { runToCompletion, type Meter } from '../contract/meter.ts';
 import { GeoQuery } from './geo-query.ts';
 
 function queryAroundPole() {

@@ -1,5 +1,4 @@
-import type { Value, ValueObject } from '@themisdb/base';
-import type { Meter, Steps } from '../contract/meter.ts';
+import type { Value, ValueObject, Meter, Steps } from '@themisdb/base';
 import { mayTouch } from './arc-tree.ts';
 import { capOf, slack, type Cap } from './cap.ts';
 import { isCompound, shapeAt, tryShapeInSteps, type GeoShape } from './geo-shape.ts';

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../contract/meter.ts';
+import type { Meter, Steps } from '@themisdb/base';
 import {
   crossingsOf,
   edgesIn,

@@ -1,5 +1,5 @@
-import type { Pause, Reads, SlotHit, SlotSet } from '@themisdb/storage';
-import type { Meter } from '../contract/meter.ts';
+import type { Meter, Pause, Reads } from '@themisdb/base';
+import type { SlotHit, SlotSet } from '@themisdb/storage';
 import { ScoreHeap } from '../vector/score-heap.ts';
 import { capAt, countOf, fanOut, idAt, type Caps } from './cap-tree.ts';
 import type { GeoQuery } from './geo-query.ts';

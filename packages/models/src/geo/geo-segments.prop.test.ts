@@ -1,4 +1,4 @@
-import { objectFrom, Prng, type Value } from '@themisdb/base';
+import { objectFrom, Prng, type Value, runToCompletion, unmetered } from '@themisdb/base';
 import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
 import {
   scoreOf,
@@ -9,7 +9,6 @@ import {
 } from '@themisdb/storage';
 import { byEffort, longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test, vi } from 'vitest';
-import { runToCompletion, unmetered } from '../contract/meter.ts';
 import { writeSegment } from '../testing/segments.ts';
 import { geoSegments } from './geo-segments.ts';
 import { shapeOf, tryShapeInSteps, type GeoShape } from './geo-shape.ts';

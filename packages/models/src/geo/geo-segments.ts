@@ -1,21 +1,27 @@
 // The segments of a geo index. Each has a tree of the caps around its locations (`cap-tree.ts`).
-import { isObject, type Value, type ValueObject } from '@themisdb/base';
-import type { AttributePath, IndexInfo } from '@themisdb/catalog';
 import {
+  isObject,
+  type Value,
+  type ValueObject,
+  StepMeter,
+  type Meter,
+  type Steps,
   immediately,
-  type IndexSearch,
-  type InMemoryIndex,
   type Reads,
-  type SearchRequest,
-  type SegmentBlocks,
-  type SegmentIndex,
-  type SegmentKind,
-  type SegmentOutput,
-  type SegmentSource,
-  type SlotSet,
-  type StoredRecord,
+} from '@themisdb/base';
+import type { AttributePath, IndexInfo } from '@themisdb/catalog';
+import type {
+  IndexSearch,
+  InMemoryIndex,
+  SearchRequest,
+  SegmentBlocks,
+  SegmentIndex,
+  SegmentKind,
+  SegmentOutput,
+  SegmentSource,
+  SlotSet,
+  StoredRecord,
 } from '@themisdb/storage';
-import { Slices, type Meter, type Steps } from '../contract/meter.ts';
 import {
   capAt,
   capWidth,
@@ -63,7 +69,7 @@ abstract class GeoSegment implements SegmentIndex {
     const given = query as ValueObject;
     const isOrdered = given['nearest'] !== undefined;
     // The searches of all shards of a node take a slice each before the event loop has a turn.
-    const meter = new Slices(1 / 4);
+    const meter = new StepMeter(1 / 4);
     return {
       // The cap of a line or a polygon gives only a bound.
       isApproximate: isOrdered,
@@ -201,7 +207,7 @@ class StoredLocations extends GeoSegment {
 
 /** Builds the tree in memory, which takes 40 bytes for each location. */
 function* writeLocations(sources: readonly SegmentSource[], out: SegmentOutput): Reads<void> {
-  const meter = new Slices();
+  const meter = new StepMeter();
   const caps = new Float64Array(out.count * capWidth);
   const unlocated: number[] = [];
   let count = 0;

@@ -1,11 +1,14 @@
-import { isArray, isObject, type Value, type ValueObject } from '@themisdb/base';
 import {
+  isArray,
+  isObject,
+  type Value,
+  type ValueObject,
   runToCompletion,
   mapInSteps,
   unmetered,
   type Meter,
   type Steps,
-} from '../contract/meter.ts';
+} from '@themisdb/base';
 import { joinTrees, treeOfPath, treeOfPoint, type ArcTree } from './arc-tree.ts';
 import { polygonsOf, type GeoPolygon } from './geo-polygon.ts';
 import { ringOf } from './geo-ring.ts';

@@ -1,5 +1,5 @@
 import geographiclib from 'geographiclib-geodesic';
-import type { Meter, Steps } from '../contract/meter.ts';
+import type { Meter, Steps } from '@themisdb/base';
 import { narrowestGap } from './arc-tree.ts';
 import type { GeoRing } from './geo-ring.ts';
 import type { GeoShape } from './geo-shape.ts';

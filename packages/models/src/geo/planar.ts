@@ -1,7 +1,6 @@
 // SQL's `geometry` has edges that are straight on a map of longitudes and latitudes, whereas those of a `GeoShape` are arcs.
 
-import { isArray, isObject, objectFrom, type Value } from '@themisdb/base';
-import type { Meter } from '../contract/meter.ts';
+import { isArray, isObject, objectFrom, type Value, type Meter } from '@themisdb/base';
 import { degree } from './vector.ts';
 
 type Position = readonly [x: number, y: number];

@@ -1,5 +1,4 @@
-import { isArray, type Value } from '@themisdb/base';
-import { mapInSteps, type Meter, type Steps } from '../contract/meter.ts';
+import { isArray, type Value, mapInSteps, type Meter, type Steps } from '@themisdb/base';
 import { NotAShape } from './not-a-shape.ts';
 import { chord, fromDegrees, samePoint, scaled, toDegrees, type Vector } from './vector.ts';
 

@@ -1,7 +1,6 @@
-import { objectFrom, Prng, type Value } from '@themisdb/base';
+import { objectFrom, Prng, type Value, runToCompletion, unmetered } from '@themisdb/base';
 import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
-import { runToCompletion, unmetered } from '../contract/meter.ts';
 import { shapeOf, type GeoShape } from './geo-shape.ts';
 import { contains, intersects, isInside } from './relate.ts';
 import { dot, fromDegrees, cross, type Vector } from './vector.ts';

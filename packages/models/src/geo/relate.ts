@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../contract/meter.ts';
+import type { Meter, Steps } from '@themisdb/base';
 import { edgesIn, edgesNear, type ArcTree } from './arc-tree.ts';
 import {
   arcOf,

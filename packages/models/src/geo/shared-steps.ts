@@ -1,4 +1,4 @@
-import type { Steps } from '../contract/meter.ts';
+import type { Steps } from '@themisdb/base';
 
 /**
  * A computation whose result several others need, such as the searches of all shards of a node. Those take a step each

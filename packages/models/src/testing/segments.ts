@@ -1,14 +1,13 @@
-import {
-  immediately,
-  type Cached,
-  type IndexSearch,
-  type SegmentIndex,
-  type SegmentKind,
-  type SegmentSource,
-  type SlotHit,
+import { runToCompletion, immediately } from '@themisdb/base';
+import type {
+  Cached,
+  IndexSearch,
+  SegmentIndex,
+  SegmentKind,
+  SegmentSource,
+  SlotHit,
 } from '@themisdb/storage';
 import type { IndexInfo } from '@themisdb/catalog';
-import { runToCompletion } from '../contract/meter.ts';
 
 /**
  * Writes a segment to blocks in memory, and opens it.

@@ -1,5 +1,4 @@
-import { isArray, type Value } from '@themisdb/base';
-import type { Meter, Steps } from '../contract/meter.ts';
+import { isArray, type Value, type Meter, type Steps } from '@themisdb/base';
 import type { Analyzer, Spelling } from './analyzer.ts';
 
 /** The tokenized form of a document attribute. */

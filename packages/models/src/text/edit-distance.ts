@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../contract/meter.ts';
+import type { Meter, Steps } from '@themisdb/base';
 
 /**
  * Whether two words are at most `max` edits apart. An edit is an insertion, a deletion, a substitution

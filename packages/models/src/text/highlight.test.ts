@@ -1,6 +1,5 @@
-import { objectFrom, type Value } from '@themisdb/base';
+import { objectFrom, type Value, runToCompletion, unmetered } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { runToCompletion, unmetered } from '../contract/meter.ts';
 import { analyzerOf } from './analyzers.ts';
 import { marked, matchRangesOf } from './highlight.ts';
 import { patternOf } from './pattern.ts';

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../contract/meter.ts';
+import type { Meter, Steps } from '@themisdb/base';
 import { unitsOfToken, type Analyzer, type Token } from './analyzer.ts';
 import { CharacterClass, classAt } from './characters.ts';
 import type { LeafMatcher, Pattern, PhrasePart } from './leaf.ts';

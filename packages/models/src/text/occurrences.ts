@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../contract/meter.ts';
+import type { Meter, Steps } from '@themisdb/base';
 import type { AnalysedValue, PlacedWord } from './analysed-value.ts';
 import { isWanted, type LeafMatcher, type Pattern, type PhrasePart } from './leaf.ts';
 import { acceptsWord, exactly, type TermTest } from './term-test.ts';

@@ -1,5 +1,4 @@
-import type { Value } from '@themisdb/base';
-import type { Meter, Steps } from '../contract/meter.ts';
+import type { Value, Meter, Steps } from '@themisdb/base';
 import { analyseValue } from './analysed-value.ts';
 import { analyzerOf } from './analyzers.ts';
 import type { PatternLeaf } from './leaf.ts';

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { Prng } from '@themisdb/base';
-import { runToCompletion, unmetered } from '../contract/meter.ts';
+import { Prng, runToCompletion, unmetered } from '@themisdb/base';
 import { acceptsWord, withinEdits } from './term-test.ts';
 
 test('a fuzzy search skips only prefixes that no accepted term has', () => {

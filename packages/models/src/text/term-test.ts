@@ -1,5 +1,5 @@
+import type { Meter, Steps } from '@themisdb/base';
 import { matchLike } from '@themisdb/sql';
-import type { Meter, Steps } from '../contract/meter.ts';
 import type { Spelling } from './analyzer.ts';
 import { codePointsOf, distantPrefixLength, isWithinEdits } from './edit-distance.ts';
 import { likeParts } from './wildcard.ts';

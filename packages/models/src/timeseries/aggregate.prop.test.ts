@@ -1,4 +1,4 @@
-import { Prng } from '@themisdb/base';
+import { Prng, runToCompletion, unmetered } from '@themisdb/base';
 import {
   addPoints,
   emptyTotals,
@@ -8,7 +8,6 @@ import {
   type PointTotals,
 } from '@themisdb/storage';
 import { expect, test } from 'vitest';
-import { runToCompletion, unmetered } from '../contract/meter.ts';
 import { SeriesAggregate, type AggregateRequest } from './aggregate.ts';
 import type { SeriesFunction } from './functions.ts';
 

@@ -1,3 +1,4 @@
+import { mapInSteps, type Meter, type Steps } from '@themisdb/base';
 import {
   addTotals,
   emptyTotals,
@@ -5,7 +6,6 @@ import {
   type PointsOrTotals,
   type PointTotals,
 } from '@themisdb/storage';
-import { mapInSteps, type Meter, type Steps } from '../contract/meter.ts';
 import { BucketTotals, sumOf } from './bucket-totals.ts';
 import { bucketStart, nextBucket, type BucketSize } from './buckets.ts';
 import { Counters, type Point, type Span } from './counters.ts';

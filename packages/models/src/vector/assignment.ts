@@ -6,7 +6,7 @@
 // the same recall then reads about a third as many sketches, although there are twice as many.
 //
 // A guest has only a sketch, so vectors without sketches have only a home.
-import type { Steps } from '../contract/meter.ts';
+import type { Steps } from '@themisdb/base';
 import { CentroidFinder } from './k-means.ts';
 import { ListDirectory, noPlace, rowBits } from './list-directory.ts';
 import type { Quantized } from './quantization.ts';

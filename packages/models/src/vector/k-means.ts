@@ -1,4 +1,4 @@
-import type { Steps } from '../contract/meter.ts';
+import type { Steps } from '@themisdb/base';
 import { quantize, type Quantized } from './quantization.ts';
 import { ScoreHeap } from './score-heap.ts';
 import { listLengthMax, listsOf, type VectorList } from './vector-list.ts';

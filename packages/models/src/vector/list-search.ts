@@ -6,11 +6,10 @@
 // 3. The 8-bit codes of the best ones give a close bound, until no rough bound is above the hits that are wanted.
 //
 // Storage then scores the hits by their records.
+import type { Pause, Reads } from '@themisdb/base';
 import {
   spareHits,
   type Cached,
-  type Pause,
-  type Reads,
   type SegmentBlocks,
   type SlotHit,
   type SlotSet,

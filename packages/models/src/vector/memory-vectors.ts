@@ -1,13 +1,12 @@
+import { immediately, type Reads, type Steps } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import {
-  immediately,
-  type IndexSearch,
-  type InMemoryIndex,
-  type Reads,
-  type SearchRequest,
-  type SlotHit,
-  type SlotSet,
-  type StoredRecord,
+import type {
+  IndexSearch,
+  InMemoryIndex,
+  SearchRequest,
+  SlotHit,
+  SlotSet,
+  StoredRecord,
 } from '@themisdb/storage';
 import type { IndexInfo } from '@themisdb/catalog';
 import { rowsMax } from './arena.ts';
@@ -191,7 +190,7 @@ export class MemoryVectors implements InMemoryIndex, VectorSource {
   }
 
   /** Finds the nearest vectors by brute force, as the ground truth for `RecallTable`. */
-  *#nearestTo(code: Code, count: number): Generator<void, ReadonlySet<number>> {
+  *#nearestTo(code: Code, count: number): Steps<ReadonlySet<number>> {
     const ranking = new Ranking();
     yield* this.#compareAll(code, ranking, { isRaw: true });
     const [best = []] = ranking.lists(count);
@@ -231,7 +230,7 @@ export class MemoryVectors implements InMemoryIndex, VectorSource {
       /** Ranks by the estimated scores, not by their upper bounds. */
       readonly isRaw?: boolean;
     },
-  ): Generator<void, void> {
+  ): Steps<void> {
     const { positions, from = 0, isWanted, isRaw = false } = which;
     const end = positions?.length ?? this.#codes.count;
     const slice = Math.ceil(sliceNumbers / (code.numbers.length + numbersPerVector));

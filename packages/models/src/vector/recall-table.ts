@@ -1,4 +1,4 @@
-import { Prng } from '@themisdb/base';
+import { Prng, type Steps } from '@themisdb/base';
 import type { Code, CodeTable } from './code-table.ts';
 import type { Hnsw } from './hnsw.ts';
 
@@ -10,7 +10,7 @@ const widths = [20, 40, 80, 160, 320, 640];
 const widthDefault = 160;
 
 /** Finds the positions of the nearest vectors by brute force, yielding between time slices. */
-type FindAll = (code: Code, count: number) => Generator<void, ReadonlySet<number>>;
+type FindAll = (code: Code, count: number) => Steps<ReadonlySet<number>>;
 
 /**
  * Maps a target recall to an HNSW beam width (ef). The mapping depends on the data, so it is measured by
@@ -23,7 +23,7 @@ export class RecallTable {
   readonly #random = new Prng(2);
   #recalls: readonly number[] | undefined;
   #measuredAt = 0;
-  #inFlight: Generator<void, void> | undefined;
+  #inFlight: Steps<void> | undefined;
 
   constructor(codes: CodeTable, graph: Hnsw, findAll: FindAll) {
     this.#codes = codes;
@@ -48,7 +48,7 @@ export class RecallTable {
     return widths[this.#recalls.findIndex((each) => each >= recall)] ?? Infinity;
   }
 
-  *#measure(): Generator<void, void> {
+  *#measure(): Steps<void> {
     const { linked } = this.#graph;
     const found = widths.map(() => 0);
     for (let i = 0; i < samples; i++) {

@@ -1,7 +1,6 @@
+import type { Pause, Reads } from '@themisdb/base';
 import type {
   IndexSearch,
-  Pause,
-  Reads,
   SearchRequest,
   SegmentBlocks,
   SegmentIndex,

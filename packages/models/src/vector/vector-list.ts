@@ -1,4 +1,5 @@
-import type { Cached, Reads } from '@themisdb/storage';
+import type { Reads } from '@themisdb/base';
+import type { Cached } from '@themisdb/storage';
 import { blockBytes, rowsMax, sharedArena } from './arena.ts';
 import type { Quantized } from './quantization.ts';
 import type { ScoreHeap } from './score-heap.ts';

@@ -6,8 +6,8 @@
 // 2. Assign each vector to its lists (`assignment.ts`). Meanwhile, find the true neighbours of some sample queries.
 // 3. Measure how many rows a search has to read to find those neighbours.
 // 4. Collect and write as many lists at a time as the memory allows, each with its sketches.
-import { Prng } from '@themisdb/base';
-import type { Reads, SegmentOutput } from '@themisdb/storage';
+import { Prng, type Reads } from '@themisdb/base';
+import type { SegmentOutput } from '@themisdb/storage';
 import { rowsMax } from './arena.ts';
 import { Assignment } from './assignment.ts';
 import { kMeans } from './k-means.ts';

@@ -1,4 +1,4 @@
-import { suggest } from '@themisdb/base';
+import { suggest, type Steps } from '@themisdb/base';
 import type { Catalog } from '@themisdb/catalog';
 import type { Estimate } from './cost-factors.ts';
 import { estimatePipeline } from './cost.ts';
@@ -33,13 +33,13 @@ export function* optimize(
   selection: readonly string[],
   given: Omit<RuleContext, 'isOn'>,
   { catalog, namespace }: { readonly catalog: Catalog; readonly namespace: string },
-): Generator<void, OptimizedPlan, void> {
+): Steps<OptimizedPlan> {
   const names = ruleNames(given.indexKinds);
   // An effect cannot be repeated.
   const mayReplan = given.mayReplan === true && plan.root.every(hasNoEffects);
   const context = { ...given, mayReplan, isOn: ruleSwitch(names, selection, given) };
   const used = new Set<string>();
-  function* applyAll(rules: readonly Rule[], start: Pipeline): Generator<void, Pipeline, void> {
+  function* applyAll(rules: readonly Rule[], start: Pipeline): Steps<Pipeline> {
     let root = start;
     for (const rule of rules) {
       if (!context.isOn(rule.name)) continue;

@@ -1,9 +1,9 @@
 import type { Columns } from '@themisdb/columnar';
-import type { Awaitable, Value, Env } from '@themisdb/base';
+import type { Awaitable, Value, Env, Steps } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Transaction, TableWriter } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
-import type { EvaluationContext, Row, Steps } from '@themisdb/expression';
+import type { EvaluationContext, Row } from '@themisdb/expression';
 import type { Fragment, MeasuredNode } from './fragment.ts';
 import type { TemporaryFile } from './spill/spill-folder.ts';
 import type { GraphReads, ShardWork } from '../contract/query-engine.ts';

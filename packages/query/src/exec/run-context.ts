@@ -28,6 +28,7 @@ export class RunContext implements EvaluationContext {
   replayLog: ReplayLog | undefined = undefined;
   /** Set when a row loop must call `Execution.advance` before it continues. */
   mustPause = false;
+  declare sleepMs?: number | undefined;
   readonly #services: ExecutionServices;
   #unitsLeft = sliceUnits;
   #uncharged = 0;

@@ -8,6 +8,7 @@ import {
   isThemisError,
   type Awaitable,
   andFinally,
+  type Steps,
 } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
@@ -21,7 +22,6 @@ import {
   ReplayLog,
   resume,
   EvaluationSuspended,
-  type Steps,
 } from '@themisdb/expression';
 import type { QueryWarning } from '@themisdb/planner';
 import type { QueryIdentity } from '../contract/query-engine.ts';
@@ -280,7 +280,8 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
   async finish<T>(steps: Steps<T>): Promise<T> {
     for (let next = steps.next(); ; next = steps.next()) {
       if (next.done === true) return next.value;
-      if (typeof next.value === 'number') await this.#sleep(next.value);
+      const { sleepMs } = this.pausable;
+      if (sleepMs !== undefined) await this.#sleep(sleepMs);
       await this.pause();
     }
   }
@@ -332,6 +333,7 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
   async #sleep(delayMs: number): Promise<void> {
     const { clock, timers } = this.#settings.env;
     const endMs = clock.monotonicMs() + delayMs;
+    this.pausable.sleepMs = undefined;
     for (let leftMs = delayMs; leftMs > 0; leftMs = endMs - clock.monotonicMs()) {
       this.#settings.scheduler.end();
       await timers.sleep(Math.min(leftMs, sleepMsMax));

@@ -9,6 +9,7 @@ import {
   type Task,
   awaited,
   perform,
+  type Steps,
 } from '@themisdb/base';
 import { denial, hasExpired, holderOf, type Authorizer, type Principal } from '@themisdb/database';
 import {
@@ -23,15 +24,7 @@ import {
   protocolViolation,
   SkippedFrame,
 } from '@themisdb/pgwire';
-import {
-  isCostly,
-  sqlError,
-  toSqlError,
-  types,
-  unsupported,
-  type CallSteps,
-  type SqlType,
-} from '@themisdb/sql';
+import { isCostly, sqlError, toSqlError, types, unsupported, type SqlType } from '@themisdb/sql';
 import {
   chargeParameters,
   sessionStateOf,
@@ -524,7 +517,7 @@ export class Connection implements Batch<SqlServices> {
     return undefined;
   }
 
-  async #finishRow(steps: CallSteps<void>): Promise<void> {
+  async #finishRow(steps: Steps<void>): Promise<void> {
     while (steps.next().done !== true) if (this.#slice.isOver) await this.wait(this.#slice.pause());
     if (this.#hasExpired) throw credentialExpired();
     await this.wait(this.#wire.flush() ?? this.#slice.pause());

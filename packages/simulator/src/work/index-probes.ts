@@ -1,14 +1,5 @@
-import { objectFrom, type Prng, type Value } from '@themisdb/base';
-import {
-  bm25,
-  centroidDistance,
-  cosine,
-  countsOf,
-  runToCompletion,
-  scoreTexts,
-  shapeOf,
-  unmetered,
-} from '@themisdb/models';
+import { objectFrom, type Prng, type Value, runToCompletion, unmetered } from '@themisdb/base';
+import { bm25, centroidDistance, cosine, countsOf, scoreTexts, shapeOf } from '@themisdb/models';
 import { edgeUuid, type StoredRecord } from '@themisdb/storage';
 import { bestFirst, hitsOf, valueIn, type Hit, type IndexProbe } from './indexed.ts';
 

@@ -1,6 +1,6 @@
 /** The shapes of state that the aggregates share. */
-import type { Value } from '@themisdb/base';
-import { type Accumulator, type CallSteps, type SqlContext } from '../contract.ts';
+import type { Value, Steps } from '@themisdb/base';
+import type { Accumulator, SqlContext } from '../contract.ts';
 import { add, isSpecial, pack, scaleOf, unpack, type Decimal } from '../types/decimal.ts';
 import { Budget, elementUnits, inSteps, keptBytes } from '../budget.ts';
 import { mustFitText } from './strings.ts';
@@ -166,7 +166,7 @@ function* forEachItem<Item>(
   items: readonly Item[],
   context: SqlContext,
   visit: Convert<Item, unknown>,
-): CallSteps<void> {
+): Steps<void> {
   let units = 0;
   for (let i = 0; i < items.length; i++) {
     const budget = new Budget(context);
@@ -185,7 +185,7 @@ export function mappedItems<Item, Result>(
   context: SqlContext,
   convert: Convert<Item, Result>,
 ): Result[] {
-  function* steps(): CallSteps<Result[]> {
+  function* steps(): Steps<Result[]> {
     context.charge(8 * items.length);
     const results: Result[] = [];
     yield* forEachItem(items, context, (item, budget, i) => results.push(convert(item, budget, i)));
@@ -200,7 +200,7 @@ export function joinedItems<Item>(
   context: SqlContext,
   textOf: Convert<Item, string>,
 ): string {
-  function* steps(): CallSteps<string> {
+  function* steps(): Steps<string> {
     const chunks: string[] = [];
     let pieces: string[] = [];
     let length = 0;

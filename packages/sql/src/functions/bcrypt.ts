@@ -1,7 +1,7 @@
 // bcrypt (Provos and Mazières, 1999). The libraries for it cannot pause within a time slice, and a hash is slow by design.
-import { utf8Encode } from '@themisdb/base';
+import { utf8Encode, type Steps } from '@themisdb/base';
 import { spend } from '../budget.ts';
-import type { CallSteps, SqlContext } from '../contract.ts';
+import type { SqlContext } from '../contract.ts';
 
 const alphabet = './ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 /** The state of Blowfish consists of the round keys, followed by four boxes of 256 words. */
@@ -11,7 +11,7 @@ const roundUnits = 4_000;
 let initialState: Int32Array | undefined;
 
 /** The first words of the fraction of π, by Machin's formula. */
-function* fractionOfPi(context: SqlContext): CallSteps<Int32Array> {
+function* fractionOfPi(context: SqlContext): Steps<Int32Array> {
   const bits = 32 * (stateWords + 1);
   let pi = 0n;
   for (const [factor, x] of [
@@ -88,7 +88,7 @@ export function* bcrypt(
   saltText: string,
   cost: number,
   context: SqlContext,
-): CallSteps<string> {
+): Steps<string> {
   const saltBytes = regrouped(
     Array.from(saltText, (each) => alphabet.indexOf(each)),
     6,

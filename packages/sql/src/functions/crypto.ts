@@ -3,10 +3,10 @@ import { hmac } from '@noble/hashes/hmac.js';
 import { md5, sha1 } from '@noble/hashes/legacy.js';
 import { sha224, sha256, sha384, sha512 } from '@noble/hashes/sha2.js';
 import type { CHash } from '@noble/hashes/utils.js';
-import { concatBytes, toHex, utf8Encode } from '@themisdb/base';
+import { concatBytes, toHex, utf8Encode, type Steps } from '@themisdb/base';
 import { uuidBytes, uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import { spend } from '../budget.ts';
-import type { CallSteps, SqlContext } from '../contract.ts';
+import type { SqlContext } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import { newer, type Library } from '../routines/definition.ts';
 import { total, volatile } from '../routines/definition.ts';
@@ -71,10 +71,7 @@ function md5Crypt(password: Uint8Array, saltText: string): string {
   return `$1$${saltText}$${Array.from({ length: 22 }, (_, i) => alphabet[Number((bits >> BigInt(6 * i)) & 63n)]).join('')}`;
 }
 
-function* crypt(
-  [password, salt]: readonly [string, string],
-  context: SqlContext,
-): CallSteps<string> {
+function* crypt([password, salt]: readonly [string, string], context: SqlContext): Steps<string> {
   if (salt.startsWith('$1$')) {
     spend(context, 2_000 * (100 + password.length));
     return md5Crypt(utf8Encode(password), salt.slice(3, 11).split('$')[0]!);

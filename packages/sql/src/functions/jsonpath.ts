@@ -8,6 +8,7 @@ import {
   objectFrom,
   type Value,
   type ValueObject,
+  runToCompletion,
 } from '@themisdb/base';
 import {
   budgetOf,
@@ -15,7 +16,7 @@ import {
   elementUnits,
   spend,
   utcContext,
-  withoutPause,
+  spendingMeter,
 } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError, sqlstateOf } from '../errors.ts';
@@ -370,15 +371,12 @@ class Evaluation {
             ? 'n'
             : 'p';
         // A path cannot be interrupted, so its searches get only a part of the budget.
-        const budget = budgetOf({
-          ...utcContext,
-          work: (units) => spend(this.#context, 8 * units),
-        });
+        const budget = budgetOf({ ...utcContext, ...spendingMeter(this.#context, 8) });
         const regex = regexOf(pattern, flags.replace(/[^iq]/g, '') + lines, this.#context);
         return this.#any(
           this.attempt(() => this.#all(node.operand, place)),
           (item) =>
-            typeof item === 'string' ? withoutPause(regex(item).test(item, budget)) : null,
+            typeof item === 'string' ? runToCompletion(regex(item).test(item, budget)) : null,
         );
       }
       default: {

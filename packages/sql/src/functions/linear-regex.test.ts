@@ -1,8 +1,8 @@
-import { Prng } from '@themisdb/base';
+import { Prng, runToCompletion } from '@themisdb/base';
 import { tryCompilePattern } from '@themisdb/protocol/pattern';
 import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
-import { budgetOf, utcContext, withoutPause } from '../budget.ts';
+import { budgetOf, utcContext } from '../budget.ts';
 import { linearRegex } from './linear-regex.ts';
 
 test('the interruptible search finds the longest match that RE2 finds', () => {
@@ -40,7 +40,7 @@ test('the interruptible search finds the longest match that RE2 finds', () => {
         ]).flat()
       : undefined;
     expect(
-      withoutPause(linearRegex(...pattern)!.find(text, 0, budgetOf(utcContext))),
+      runToCompletion(linearRegex(...pattern)!.find(text, 0, budgetOf(utcContext))),
       `${pattern.join()} in ${text}`,
     ).toEqual(expected);
   }

@@ -2,9 +2,9 @@
  * Runs the patterns that RE2 supports. Its own matchers cannot be interrupted, so longer searches simulate its program
  * here, with all threads in step (Pike's algorithm).
  */
+import type { Steps } from '@themisdb/base';
 import { tryCompilePattern } from '@themisdb/protocol/pattern';
 import type { Budget } from '../budget.ts';
-import type { CallSteps } from '../contract.ts';
 import type { CharacterTest, Regex, Spans } from './posix-regex.ts';
 import { findText } from './strings.ts';
 
@@ -65,7 +65,7 @@ function* search(
   text: string,
   start: number,
   budget: Budget,
-): CallSteps<Spans | undefined> {
+): Steps<Spans | undefined> {
   const visited = new Array<number>(prog.inst.length).fill(-1);
   const unset = new Array<number>(width).fill(-1);
   let [current, next]: [Threads, Threads] = [

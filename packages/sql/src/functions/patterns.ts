@@ -1,8 +1,8 @@
 /** LIKE, SIMILAR TO and POSIX regular expressions (manual, section 9.7). Each search has a bounded cost. */
-import { latin1Decode, toHex, type Value } from '@themisdb/base';
+import { latin1Decode, toHex, type Value, runToCompletion, type Steps } from '@themisdb/base';
 import { LRUCache } from 'lru-cache';
-import { budgetOf, elementUnits, spend, withoutPause } from '../budget.ts';
-import type { CallSteps, SqlContext } from '../contract.ts';
+import { budgetOf, elementUnits, spend, spendingMeter } from '../budget.ts';
+import type { SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { matchLike, parseLike, type LikePart } from '../like.ts';
 import { slow, type Library } from '../routines/definition.ts';
@@ -25,7 +25,7 @@ function like(text: string, pattern: string, context: SqlContext): boolean {
     spend(context, elementUnits * pattern.length);
     likes.set(pattern, (parts = parseLike(pattern, 'sql')));
   }
-  return withoutPause(matchLike(text, parts, { work: (units) => spend(context, 4 * units) }));
+  return runToCompletion(matchLike(text, parts, spendingMeter(context, 4)));
 }
 
 function checkEscape(escape: string): void {
@@ -94,7 +94,7 @@ function* eachMatch(
   [text, pattern, flags = '', start = 1]: Search,
   context: SqlContext,
   visit: (match: Spans) => boolean | void,
-): CallSteps<Spans | undefined> {
+): Steps<Spans | undefined> {
   if (start < 1) throw invalidParameter(`invalid value for parameter "start": ${start}`);
   if (start > 1 && start > characterCount(text) + 1) return undefined;
   const regex = regexOf(pattern, flags, context)(text);
@@ -109,7 +109,7 @@ function* eachMatch(
   }
 }
 
-function nthMatch(search: Search, context: SqlContext, count = 1): CallSteps<Spans | undefined> {
+function nthMatch(search: Search, context: SqlContext, count = 1): Steps<Spans | undefined> {
   if (count < 1) throw invalidParameter(`invalid value for parameter "n": ${count}`);
   return eachMatch(withoutGlobal(search), context, () => --count === 0);
 }
@@ -137,12 +137,7 @@ function groupsOf(text: string, match: Spans): Value[] {
 }
 
 /** @param only The number of the match to replace, or 0 for all. */
-function* replace(
-  search: Search,
-  replacement: string,
-  only: number,
-  context: SqlContext,
-): CallSteps {
+function* replace(search: Search, replacement: string, only: number, context: SqlContext): Steps {
   if (only < 0) throw invalidParameter(`invalid value for parameter "n": ${only}`);
   const [text] = search;
   const parts: string[] = [];
@@ -163,7 +158,7 @@ function* replace(
   return joined([...parts, text.slice(end)], '', context);
 }
 
-function* split(search: Search, context: SqlContext): CallSteps {
+function* split(search: Search, context: SqlContext): Steps {
   const [text] = search;
   const parts: string[] = [];
   let end = 0;
@@ -175,7 +170,7 @@ function* split(search: Search, context: SqlContext): CallSteps {
   return [...parts, text.slice(end)];
 }
 
-function* substring(search: Search, context: SqlContext): CallSteps {
+function* substring(search: Search, context: SqlContext): Steps {
   const match = yield* nthMatch(search, context);
   return match === undefined ? null : groupsOf(search[0], match)[0]!;
 }

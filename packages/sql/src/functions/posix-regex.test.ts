@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest';
+import { runToCompletion } from '@themisdb/base';
 import { longTest } from '@themisdb/testing/effort';
-import { budgetOf, utcContext, withoutPause } from '../budget.ts';
+import { budgetOf, utcContext } from '../budget.ts';
 import { regexOf } from './compile-regex.ts';
 
 const compile = (pattern: string) => regexOf(pattern, '', utcContext)('');
 
 test('a search that would take exponential time fails', longTest, () => {
   expect(() =>
-    withoutPause(compile('^(.)(?:\\1*)*$').test(`${'a'.repeat(40)}b`, budgetOf(utcContext))),
+    runToCompletion(compile('^(.)(?:\\1*)*$').test(`${'a'.repeat(40)}b`, budgetOf(utcContext))),
   ).toThrow('too much work');
 });
 

@@ -8,17 +8,17 @@
  *
  * Each step counts against the budget of the call.
  */
+import type { Steps } from '@themisdb/base';
 import type { Budget } from '../budget.ts';
-import type { CallSteps } from '../contract.ts';
 import { invalidRegex, type RegexNode, type RegexTree } from './regex-tree.ts';
 
 /** The start and the end of a match and of each group, in UTF-16 units. Both are −1 for a group that did not match. */
 export type Spans = readonly number[];
 
 export interface Regex {
-  test(text: string, budget: Budget): CallSteps<boolean>;
+  test(text: string, budget: Budget): Steps<boolean>;
   /** Finds the first match from `start` on. */
-  find(text: string, start: number, budget: Budget): CallSteps<Spans | undefined>;
+  find(text: string, start: number, budget: Budget): Steps<Spans | undefined>;
 }
 
 export type CharacterTest = (code: number) => boolean;
@@ -174,7 +174,7 @@ class Search {
   }
 
   /** @param isTest Whether any match will do, without its groups. */
-  *find(root: RegexNode, from: number, isTest: boolean): CallSteps<Spans | undefined> {
+  *find(root: RegexNode, from: number, isTest: boolean): Steps<Spans | undefined> {
     const text = this.#text;
     const wantsOnlyShortest = !root.hasReference && (isTest || root.preference === 'shortest');
     while (from <= text.length) {
@@ -208,7 +208,7 @@ class Search {
     from: number,
     limit: number,
     { isFloating = false, wantsOnlyShortest = false, mayEndAt }: ScanOptions = {},
-  ): CallSteps<Matches> {
+  ): Steps<Matches> {
     const text = this.#text;
     let found: Matches = { start: Infinity, ends: [] };
     let paths = [{ state: entry, start: from }];
@@ -266,12 +266,7 @@ class Search {
     return anchor === '\\y' || anchor === (isBeforeWord ? '\\m' : '\\M');
   }
 
-  *#endsOf(
-    node: RegexNode,
-    start: number,
-    limit: number,
-    options?: ScanOptions,
-  ): CallSteps<number[]> {
+  *#endsOf(node: RegexNode, start: number, limit: number, options?: ScanOptions): Steps<number[]> {
     if (node.kind !== 'reference')
       return ranked(
         (yield* this.#scan(this.#automata.forward.get(node)!, start, limit, options)).ends,
@@ -282,7 +277,7 @@ class Search {
   }
 
   /** Sets the groups of a node that the automaton has matched. Returns false if its back references do not fit. */
-  *#divide(node: RegexNode, start: number, end: number): CallSteps<boolean> {
+  *#divide(node: RegexNode, start: number, end: number): Steps<boolean> {
     if (node.groups.length === 0 && !node.hasReference) return true;
     if (this.#spend(8 * stepUnits + node.groups.length)) yield;
     this.#forget(node);
@@ -330,7 +325,7 @@ class Search {
     parts: readonly RegexNode[],
     start: number,
     end: number,
-  ): CallSteps<boolean> {
+  ): Steps<boolean> {
     const { backward } = this.#automata;
     // Each attempt lets the part with an index match between two positions. The next one to try comes last.
     const attempts = [{ index: -1, from: start, to: start }];
@@ -351,11 +346,7 @@ class Search {
     return false;
   }
 
-  *#divideRepeat(
-    node: RegexNode & { kind: 'repeat' },
-    start: number,
-    end: number,
-  ): CallSteps<boolean> {
+  *#divideRepeat(node: RegexNode & { kind: 'repeat' }, start: number, end: number): Steps<boolean> {
     const { body, least, most } = node;
     if (body.kind === 'reference' && this.#spans[2 * body.group]! < 0) return false;
     const mayBeAbsent = least === 0 && start === end;

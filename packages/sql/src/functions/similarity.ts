@@ -1,7 +1,7 @@
 /** Inexact comparisons of texts: the extensions citext, pg_trgm and unaccent. */
-import { compareStrings } from '@themisdb/base';
+import { compareStrings, type Steps } from '@themisdb/base';
 import { spend } from '../budget.ts';
-import { type CallSteps, type RoutineFlags, type SqlContext } from '../contract.ts';
+import type { RoutineFlags, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import type { Library } from '../routines/definition.ts';
 import { slow, verySlow, type Body } from '../routines/definition.ts';
@@ -139,8 +139,7 @@ function defineCitext(library: Library): void {
     'split_part(citext, citext, int4) → text',
     function* ([text, separator, n], context) {
       return (
-        (yield* split([text, separator, 'iq'], context) as unknown as CallSteps<List>)[n - 1] ??
-        null
+        (yield* split([text, separator, 'iq'], context) as unknown as Steps<List>)[n - 1] ?? null
       );
     },
   );

@@ -8,7 +8,7 @@ import {
   utf8Encode,
   type Value,
 } from '@themisdb/base';
-import { chargedBytesMin, elementUnits, spend } from '../budget.ts';
+import { chargedBytesMin, elementUnits, spend, spendingMeter } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { parseQualifiedName, quoteIdentifier, quoteLiteral } from '../identifiers.ts';
@@ -66,7 +66,7 @@ function upper(text: string, context: SqlContext): string {
 /** Like `indexOf`, within the budget of the call. */
 export function findText(text: string, wanted: string, from: number, context: SqlContext): number {
   if (wanted.length <= nativeSearchMax) return indexOfText(text, wanted, from);
-  return indexOfText(text, wanted, from, { work: (units) => spend(context, 6 * units) });
+  return indexOfText(text, wanted, from, spendingMeter(context, 6));
 }
 
 /** Like `split`, within the budget of the call. An empty separator splits nothing. */

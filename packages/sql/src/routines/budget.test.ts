@@ -32,7 +32,7 @@ function costOf(target: Target, args: readonly Value[]): Cost {
   try {
     cost.result = callOnce(target, args, {
       ...testContext('Europe/Berlin'),
-      work: (units) => ((cost.units += units), check()),
+      work: (units) => ((cost.units += units), check(), false),
       charge: (bytes) => ((cost.bytes += bytes), check()),
     });
   } catch (error) {
@@ -152,6 +152,7 @@ test.each([
     work(more) {
       longest = Math.max(longest, (units += more));
       total += more;
+      return false;
     },
     finish(steps) {
       for (; ; units = 0) {

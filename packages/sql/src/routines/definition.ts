@@ -5,10 +5,9 @@
  * end may be optional (`text?`), and the last may repeat (`variadic any`). The result of a set-returning
  * routine is `setof int4` or `setof (key text, value jsonb)`. Operators are named by their symbol.
  */
-import { assert, type Value } from '@themisdb/base';
+import { assert, type Value, type Steps } from '@themisdb/base';
 import type {
   Accumulator,
-  CallSteps,
   Implementations,
   RecordField,
   RoutineFlags,
@@ -136,7 +135,7 @@ export class Library {
   /** Defines a routine that lets other work run during a long call. */
   interruptible<A = readonly Value[]>(
     signature: string,
-    body: (args: A, context: SqlContext) => CallSteps,
+    body: (args: A, context: SqlContext) => Steps,
   ): void {
     this.#add(signature, () => body, { isInterruptible: true }, false);
   }

@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import type { Value, Steps } from '@themisdb/base';
 import {
   Budget,
   callUnitsMax,
@@ -13,7 +13,6 @@ import {
 import type {
   Accumulator,
   AggregateRoutine,
-  CallSteps,
   ScalarRoutine,
   SqlContext,
   WorkCounter,
@@ -70,10 +69,10 @@ export function metered(
       return budget.settle(routine(args, budget));
     };
   // The replay of a suspended expression does not run the steps again, so all spending belongs into them.
-  function* steps(args: readonly Value[], context: SqlContext): CallSteps {
+  function* steps(args: readonly Value[], context: SqlContext): Steps {
     const budget = new Budget(context, chargesUnits);
     budget.spend(unitsOf(args));
-    return budget.settle(yield* routine(args, budget) as unknown as CallSteps);
+    return budget.settle(yield* routine(args, budget) as unknown as Steps);
   }
   return (args, context) => inSteps(steps(args, context), context);
 }

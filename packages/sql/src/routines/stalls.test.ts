@@ -26,6 +26,7 @@ function projectedMs(target: Target, args: readonly Value[], size: number): numb
       // The first units stand for work that is still to come.
       if (units > 40 * size) throw stopped;
       units += more;
+      return false;
     },
     charge(bytes) {
       if (bytes > 200 * size) throw paused;

@@ -1,4 +1,4 @@
-import type { Awaitable, Value } from '@themisdb/base';
+import type { Value, Pause, Reads, Steps } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { type TokenRange } from '@themisdb/sharding';
 import type { IndexInfo } from '@themisdb/catalog';
@@ -22,26 +22,6 @@ export interface SegmentKind {
   open(index: IndexInfo, blocks: SegmentBlocks): SegmentIndex;
   /** Writes one segment with the contents of others, which `create` or `open` have returned. */
   write(index: IndexInfo, sources: readonly SegmentSource[], out: SegmentOutput): Reads<void>;
-}
-
-/** A promise that the caller must await before it continues, or else a point at which the caller may pause. */
-export type Pause = Promise<unknown> | void;
-
-/** A computation that reads from disk, and yields at least every few milliseconds. */
-export type Reads<T> = Generator<Pause, T, void>;
-
-/** Returns a computation that has its result without reading. */
-export function* immediately<T>(value: T): Reads<T> {
-  yield* [];
-  return value;
-}
-
-/** Returns a computation that waits for a result, unless it is there. */
-export function* resultOf<T>(given: Awaitable<T>): Reads<T> {
-  if (!(given instanceof Promise)) return given;
-  let result!: T;
-  yield given.then((value) => (result = value));
-  return result;
 }
 
 /** The searchable contents of one segment. */
@@ -164,17 +144,14 @@ export interface IndexSearch {
    * Returns the exact score of a record, or undefined if it does not match. It is also called for the
    * transaction's uncommitted writes, which are not in the index. If that can take long, it returns steps; see `scoreOf`.
    */
-  score(record: StoredRecord): number | undefined | Generator<void, number | undefined, void>;
+  score(record: StoredRecord): number | undefined | Steps<number | undefined>;
 }
 
 /** The reader of an approximate search needs about this many more hits than it wants, to be sure of their order. */
 export const spareHits = 2;
 
 /** Computes `IndexSearch.score`, and yields where the caller may pause. */
-export function* scoreOf(
-  search: IndexSearch,
-  record: StoredRecord,
-): Generator<void, number | undefined, void> {
+export function* scoreOf(search: IndexSearch, record: StoredRecord): Steps<number | undefined> {
   const score = search.score(record);
   return typeof score === 'object' ? yield* score : score;
 }

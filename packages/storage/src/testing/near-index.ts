@@ -1,9 +1,9 @@
-import { assert, makeObject, type Value } from '@themisdb/base';
+import { assert, makeObject, type Value, immediately, type Reads } from '@themisdb/base';
 import { expect } from 'vitest';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import { valueAt } from '../format/codec/path-reader.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
-import { immediately, type Reads, type SegmentIndex } from '../contract/search-index.ts';
+import type { SegmentIndex } from '../contract/search-index.ts';
 import type { Transaction } from '../contract/transaction.ts';
 import { allOf } from './test-store.ts';
 

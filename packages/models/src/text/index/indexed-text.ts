@@ -1,7 +1,6 @@
-import type { Value } from '@themisdb/base';
-import { immediately, type Cached, type Reads, type SegmentCache } from '@themisdb/storage';
+import { type Value, type Meter, type Steps, immediately, type Reads } from '@themisdb/base';
+import type { Cached, SegmentCache } from '@themisdb/storage';
 import { LRUCache } from 'lru-cache';
-import type { Meter, Steps } from '../../contract/meter.ts';
 import { eachWord } from '../analysed-value.ts';
 import type { Analyzer } from '../analyzer.ts';
 import type { TermTest } from '../term-test.ts';

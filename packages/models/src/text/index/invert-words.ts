@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../../contract/meter.ts';
+import type { Meter, Steps } from '@themisdb/base';
 import type { SlotWords } from './slot-words.ts';
 import { PostingEncoder, referencesTo, wordKey, type StoredWord } from './stored-words.ts';
 import type { Vocabulary } from './vocabulary.ts';

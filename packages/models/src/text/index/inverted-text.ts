@@ -1,5 +1,5 @@
-import type { Reads, SegmentCache } from '@themisdb/storage';
-import type { Meter } from '../../contract/meter.ts';
+import type { Meter, Reads } from '@themisdb/base';
+import type { SegmentCache } from '@themisdb/storage';
 import type { TermTest } from '../term-test.ts';
 import type { PostingList } from './posting-list.ts';
 import type { StoredWord } from './stored-words.ts';

@@ -1,5 +1,4 @@
-import type { Reads } from '@themisdb/storage';
-import type { Meter } from '../../contract/meter.ts';
+import type { Meter, Reads } from '@themisdb/base';
 import type { LeafMatcher, PhrasePart } from '../leaf.ts';
 import { hasSequence, phraseStarts } from '../occurrences.ts';
 import { exactly, type TermTest } from '../term-test.ts';

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../../contract/meter.ts';
+import type { Meter, Steps } from '@themisdb/base';
 
 /**
  * The documents of one segment that match a word or phrase, in ascending order. Each posting has the number of

@@ -1,7 +1,6 @@
-import { equalValues } from '@themisdb/base';
+import { equalValues, type Meter, type Steps, type Reads } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
-import type { Cached, Reads, SlotSet } from '@themisdb/storage';
-import type { Meter, Steps } from '../../contract/meter.ts';
+import type { Cached, SlotSet } from '@themisdb/storage';
 import type { Analyzer } from '../analyzer.ts';
 import { isWanted, type LeafMatcher, type Pattern } from '../leaf.ts';
 import { patternOf } from '../pattern.ts';

@@ -1,8 +1,7 @@
 // The postings for a rank that sums the shares of its words, as `ts_rank` does for one word or for alternatives. A share
 // depends on the weights of the word's positions. They are read once, after which the rank costs no more than BM25.
+import type { Meter, Reads } from '@themisdb/base';
 import type { RankShares } from '@themisdb/sql';
-import type { Reads } from '@themisdb/storage';
-import type { Meter } from '../../contract/meter.ts';
 import type { TermTest } from '../term-test.ts';
 import type { InvertedText } from './inverted-text.ts';
 import { PostingList } from './posting-list.ts';

@@ -1,6 +1,5 @@
-import { ByteReader } from '@themisdb/base';
-import type { Reads, SegmentBlocks, SegmentCache } from '@themisdb/storage';
-import { unmetered, type Meter, type Steps } from '../../contract/meter.ts';
+import { ByteReader, unmetered, type Meter, type Steps, type Reads } from '@themisdb/base';
+import type { SegmentBlocks, SegmentCache } from '@themisdb/storage';
 import { ScoreHeap } from '../../vector/score-heap.ts';
 import type { TermTest } from '../term-test.ts';
 import {

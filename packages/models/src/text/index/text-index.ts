@@ -1,4 +1,13 @@
-import { isArray, objectFrom, type Value } from '@themisdb/base';
+import {
+  isArray,
+  objectFrom,
+  type Value,
+  runToCompletion,
+  StepMeter,
+  unmetered,
+  type Steps,
+  type Reads,
+} from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
@@ -6,13 +15,11 @@ import type {
   IndexKind,
   IndexSearch,
   InMemoryIndex,
-  Reads,
   SearchRequest,
   SegmentIndex,
   SlotSet,
   StoredRecord,
 } from '@themisdb/storage';
-import { runToCompletion, Slices, unmetered, type Steps } from '../../contract/meter.ts';
 import type { RankCall } from '@themisdb/sql';
 import type { Analyzer } from '../analyzer.ts';
 import { termRankOf } from '../postgres-tokenizers.ts';
@@ -65,7 +72,7 @@ export const textIndex: IndexKind = {
           text: segments[i]!.texts[attribute]!,
           newSlots,
         }));
-        yield* writeText(texts, attribute, out, new Slices());
+        yield* writeText(texts, attribute, out, new StepMeter());
       }
     },
   },
@@ -92,7 +99,7 @@ class TextSegment implements SegmentIndex {
   search(request: SearchRequest, visible: SlotSet): IndexSearch {
     const query = request.query as unknown as TextQuery;
     const rank = query.rank && termRankOf(query.rank.call, this.#analyzer.tokens);
-    const search = new TextSearch(this.#patterns, query, visible, new Slices(), rank);
+    const search = new TextSearch(this.#patterns, query, visible, new StepMeter(), rank);
     const indexQueued = (): Iterable<void> => this.indexQueued(visible.end);
     return {
       isUnordered: search.isUnordered,
@@ -109,8 +116,8 @@ class TextSegment implements SegmentIndex {
     yield* this.indexQueued(visible.end);
     const asked = query as unknown as AttributePattern | TextQuery;
     if ('condition' in asked)
-      return [yield* new TextSearch(this.#patterns, asked, visible, new Slices()).count()];
-    return yield* this.#patterns.countsIn(asked, visible, new Slices());
+      return [yield* new TextSearch(this.#patterns, asked, visible, new StepMeter()).count()];
+    return yield* this.#patterns.countsIn(asked, visible, new StepMeter());
   }
 
   estimate(query: Value): number {
@@ -158,7 +165,7 @@ class TextSegment implements SegmentIndex {
     { condition, score, rank }: TextQuery,
   ): Steps<number | undefined> {
     const analyzer = this.index.params['analyzer']!;
-    const meter = new Slices();
+    const meter = new StepMeter();
     const textOf = ({
       path,
       pattern,
@@ -189,7 +196,7 @@ class TextSegment implements SegmentIndex {
 
 class MemoryTextSegment extends TextSegment implements InMemoryIndex {
   declare readonly texts: readonly IndexedText[];
-  readonly #meter = new Slices();
+  readonly #meter = new StepMeter();
   /** The attribute values of the documents that are waiting to be indexed. */
   #put: (readonly Value[])[] = [];
   /** The total length of the queued texts, in UTF-16 units. */
@@ -232,7 +239,9 @@ class MemoryTextSegment extends TextSegment implements InMemoryIndex {
       return [runToCompletion(this.scoreOf(record, asked)) === undefined ? 0 : 1];
     const { path, pattern } = asked;
     const analyzer = this.index.params['analyzer']!;
-    return runToCompletion(countsOf(record.read({ steps: path }), pattern, analyzer, new Slices()));
+    return runToCompletion(
+      countsOf(record.read({ steps: path }), pattern, analyzer, new StepMeter()),
+    );
   }
 
   get bytes(): number {

@@ -1,7 +1,6 @@
-import { equalValues } from '@themisdb/base';
+import { equalValues, type Meter, type Pause, type Reads } from '@themisdb/base';
 import type { RankShares } from '@themisdb/sql';
-import type { Pause, Reads, SlotHit, SlotSet } from '@themisdb/storage';
-import type { Meter } from '../../contract/meter.ts';
+import type { SlotHit, SlotSet } from '@themisdb/storage';
 import { isWanted, type PatternLeaf } from '../leaf.ts';
 import type { TermRank } from '../postgres-tokenizers.ts';
 import type { Scorer } from '../score.ts';

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../../contract/meter.ts';
+import type { Meter, Steps } from '@themisdb/base';
 import type { Spelling } from '../analyzer.ts';
 import { detached } from '../memoize.ts';
 import type { TermTest } from '../term-test.ts';

@@ -1,5 +1,5 @@
+import type { Meter, Steps } from '@themisdb/base';
 import type { SlotSet } from '@themisdb/storage';
-import type { Meter } from '../../contract/meter.ts';
 import type { Scorer } from '../score.ts';
 import type { BestHits } from './best-hits.ts';
 import type { Cursor } from './cursor.ts';
@@ -67,7 +67,7 @@ export function* searchWindows(
   best: BestHits,
   accepts: (slot: number, score: number) => boolean,
   meter: Meter,
-): Generator<void, void, void> {
+): Steps<void> {
   const terms = given.map((word): WindowWord => {
     const { postings, scorer, group, boost } = word;
     const max = scorer.scoreOf(postings.countMax, postings.textLengthMin);

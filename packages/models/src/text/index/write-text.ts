@@ -1,6 +1,5 @@
-import { ByteWriter } from '@themisdb/base';
-import type { Reads, SegmentOutput } from '@themisdb/storage';
-import type { Meter } from '../../contract/meter.ts';
+import { ByteWriter, type Meter, type Reads } from '@themisdb/base';
+import type { SegmentOutput } from '@themisdb/storage';
 import type { InvertedText, WordSource } from './inverted-text.ts';
 import { noSlot } from './posting-list.ts';
 import {

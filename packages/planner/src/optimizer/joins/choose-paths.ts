@@ -1,4 +1,4 @@
-import { thresholds } from '@themisdb/base';
+import { thresholds, type Steps } from '@themisdb/base';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { Pipeline, PlanNode } from '../../plan/node.ts';
 import { eachNode } from '../../plan/strategy.ts';
@@ -8,13 +8,7 @@ import { alternatives } from './alternatives.ts';
 import { goalOf, limitOf, withoutOrder } from './goal.ts';
 import { hasNoEffects, isRowByRow, JoinGraph } from './join-graph.ts';
 import { JoinSearch } from './join-search.ts';
-import {
-  totalCost,
-  type Demand,
-  type Planned,
-  type Planning,
-  type SearchContext,
-} from './method.ts';
+import { totalCost, type Demand, type Planned, type SearchContext } from './method.ts';
 import { once } from './nested-methods.ts';
 import { mendRoughOrder } from './rough-order.ts';
 
@@ -54,7 +48,7 @@ export function* choosePaths(
   root: Pipeline,
   rules: RuleContext,
   onRequest?: SearchContext['onRequest'],
-): Planning<Planned> {
+): Steps<Planned> {
   if (!eachNode(root).some(({ type }) => type === 'scan' || type === 'derived'))
     return { nodes: root, rows: 1, cost: 0, setupCost: 0, isSingle: false, uses: [] };
   const known = new Map<Pipeline, Map<string, Planned>>();
@@ -97,7 +91,7 @@ function* planBestForm(
   demand: Demand,
   context: SearchContext,
   budget: { alternatives: number },
-): Planning<Planned> {
+): Steps<Planned> {
   let [form, best] = [written, yield* planPipeline(written, demand, context)];
   const uses: string[] = [];
   for (const [name, rewrite] of Object.entries(alternatives))
@@ -132,18 +126,14 @@ function* planBestForm(
  * The cost of the list that has replaced a correlated subquery in `form`, or Infinity. The share of the rows that pass
  * EXISTS is only a guess, which makes a LIMIT seem near. With a list, it is an estimate, so a cheap list is the safer form.
  */
-function* costOfList(node: PlanNode, form: Pipeline, context: SearchContext): Planning<number> {
+function* costOfList(node: PlanNode, form: Pipeline, context: SearchContext): Steps<number> {
   const list = form.find(({ id }) => id === node.id);
   const isListed = node.type === 'subquery' && !node.once && list?.type === 'subquery' && list.once;
   return isListed ? totalCost(yield* context.plan(list.body, once), 1) : Infinity;
 }
 
 /** A pipeline alternates between joins and the nodes that concern all rows, such as SORT. */
-function* planPipeline(
-  pipeline: Pipeline,
-  demand: Demand,
-  context: SearchContext,
-): Planning<Planned> {
+function* planPipeline(pipeline: Pipeline, demand: Demand, context: SearchContext): Steps<Planned> {
   context.estimator.declare(pipeline);
   const parts: Planned[] = [];
   for (let rest = pipeline; rest.length > 0;) {
@@ -186,7 +176,7 @@ function* planWhole(
   node: PlanNode,
   { rows, isSingle }: Pick<Planned, 'rows' | 'isSingle'>,
   context: SearchContext,
-): Planning<Planned> {
+): Steps<Planned> {
   const { estimator } = context;
   const plain = { nodes: [node], rows, cost: 0, setupCost: 0, isSingle, uses: [] };
   const reduced = (out: number): Planned => ({

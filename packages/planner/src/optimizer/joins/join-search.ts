@@ -5,7 +5,7 @@
 // Dynamic programming extends all prefixes by one step at a time, and keeps the cheapest prefix for each set of steps
 // and each useful order. A large join keeps only the most promising sets of each size (a beam search).
 
-import { thresholds } from '@themisdb/base';
+import { thresholds, type Steps } from '@themisdb/base';
 import type { Pipeline } from '../../plan/node.ts';
 import { costs } from '../cost-factors.ts';
 import type { Goal } from './goal.ts';
@@ -16,7 +16,6 @@ import {
   type Load,
   type Method,
   type Planned,
-  type Planning,
   type SearchContext,
 } from './method.ts';
 import { DerivedMethods, methodOf } from './nested-methods.ts';
@@ -61,11 +60,11 @@ export class JoinSearch {
   }
 
   /** The best plan in the written order. `rows` is the estimated size of the complete result. */
-  *written(goal: Goal, rows: number): Planning<PlannedJoin> {
+  *written(goal: Goal, rows: number): Steps<PlannedJoin> {
     return yield* this.#search(goal, rows, false);
   }
 
-  *best(goal: Goal, rows: number): Planning<PlannedJoin> {
+  *best(goal: Goal, rows: number): Steps<PlannedJoin> {
     const { steps } = this.#graph;
     const { runs } = this.#input;
     const written = yield* this.written(goal, rows);
@@ -80,7 +79,7 @@ export class JoinSearch {
     return { ...best, uses: [...best.uses, 'order-joins'] };
   }
 
-  *#search(goal: Goal, rows: number, reorders: boolean): Planning<PlannedJoin> {
+  *#search(goal: Goal, rows: number, reorders: boolean): Steps<PlannedJoin> {
     const { steps, first } = this.#graph;
     const { runs, isSingle } = this.#input;
     const share = this.#context.estimator.selectivity(first.map(({ condition }) => condition));
@@ -126,7 +125,7 @@ export class JoinSearch {
     );
   }
 
-  *#extend(before: Prefix, step: Step, goal: Goal, resultRows: number): Planning<Prefix[]> {
+  *#extend(before: Prefix, step: Step, goal: Goal, resultRows: number): Steps<Prefix[]> {
     yield;
     const input = this.#input;
     const loadOf = (own: number): Load | undefined => {
@@ -167,7 +166,7 @@ export class JoinSearch {
     step: Step,
     goal: Goal,
     loadOf: (sorted: number) => Load | undefined,
-  ): Planning<Method[]> {
+  ): Steps<Method[]> {
     const { node } = step;
     const context = this.#context;
     const ready = this.#graph.filtersOf(step, before.placed);

@@ -1,8 +1,6 @@
+import type { Steps } from '@themisdb/base';
 import type { FilterNode, Pipeline, PlanNode } from '../../plan/node.ts';
 import type { AccessPath, PlanningContext } from '../paths/access-path.ts';
-
-/** A computation that yields often, so that planning can be interrupted. */
-export type Planning<T> = Generator<void, T, void>;
 
 /** How a pipeline or a node is used. */
 export interface Demand {
@@ -42,7 +40,7 @@ export interface Load extends Pick<Demand, 'runs' | 'isOnce' | 'mayGrow'> {
 }
 
 export interface SearchContext extends PlanningContext {
-  plan(pipeline: Pipeline, demand: Demand): Planning<Planned>;
+  plan(pipeline: Pipeline, demand: Demand): Steps<Planned>;
 }
 
 export function totalCost(

@@ -1,5 +1,6 @@
 // The ways to run the steps of a join that are not scans. The pipelines inside them are planned for their use.
 
+import type { Steps } from '@themisdb/base';
 import { operandsOf } from '@themisdb/expression';
 import { builtIn } from '@themisdb/sql';
 import type { DerivedNode, JoinNode, PlanNode, SubqueryNode, FilterNode } from '../../plan/node.ts';
@@ -14,7 +15,6 @@ import {
   type Load,
   type Method,
   type Planned,
-  type Planning,
   type SearchContext,
 } from './method.ts';
 import { keyOf } from '../../plan/join-keys.ts';
@@ -56,7 +56,7 @@ export class DerivedMethods {
     this.#lateral = mayPush ? withFilters(node, keyed, context) : undefined;
   }
 
-  *list(load: Load): Planning<Method[]> {
+  *list(load: Load): Steps<Method[]> {
     const node = this.#node;
     const context = this.#context;
     const isHashed =
@@ -74,7 +74,7 @@ export class DerivedMethods {
       : [method];
   }
 
-  *#planHashed(): Planning<{ whole: Planned; method: Method }> {
+  *#planHashed(): Steps<{ whole: Planned; method: Method }> {
     const node = this.#node;
     const whole = yield* planDerived(node, once, this.#context);
     const keys = [...(node.keys ?? []), ...this.#keys.filter((key) => key !== undefined)];
@@ -88,7 +88,7 @@ export class DerivedMethods {
     return { whole, method };
   }
 
-  *#planRepeated(load: Load): Planning<{ whole: Planned; method: Method }> {
+  *#planRepeated(load: Load): Steps<{ whole: Planned; method: Method }> {
     const whole = yield* planDerived(this.#node, { ...load, wanted: Infinity }, this.#context);
     const rows = this.#matchesIn(whole);
     const first = { ...load, wanted: Math.max(1, whole.rows * load.share) };
@@ -109,11 +109,7 @@ function filtered(planned: Planned, filters: readonly FilterNode[], rows: number
   return { ...planned, nodes: withEstimate(planned.nodes[0]!, filters, rows), rows, sorted: 0 };
 }
 
-function* planDerived(
-  node: DerivedNode,
-  demand: Demand,
-  context: SearchContext,
-): Planning<Planned> {
+function* planDerived(node: DerivedNode, demand: Demand, context: SearchContext): Steps<Planned> {
   const parts: Planned[] = [];
   for (const body of node.bodies) {
     const rounds = node.recursion !== undefined && parts.length === 1 ? assumedRounds : 1;
@@ -145,7 +141,7 @@ export function* methodOf(
   filters: ReadyFilters,
   load: Load,
   context: SearchContext,
-): Planning<Method> {
+): Steps<Method> {
   const planned =
     node.type === 'join'
       ? yield* planJoin(node, load, context)
@@ -160,7 +156,7 @@ export function* methodOf(
   return { ...planned, nodes: [...planned.nodes, ...tests], rows, sorted: 0 };
 }
 
-function* planJoin(node: JoinNode, load: Load, context: SearchContext): Planning<Planned> {
+function* planJoin(node: JoinNode, load: Load, context: SearchContext): Steps<Planned> {
   const { kind } = node;
   const endsAtMatch = kind !== 'left' && node.body.filter(isLoop).length === 1;
   let body = yield* context.plan(node.body, { ...load, wanted: endsAtMatch ? 1 : Infinity });
@@ -180,7 +176,7 @@ function* planJoin(node: JoinNode, load: Load, context: SearchContext): Planning
   };
 }
 
-function* planSubquery(node: SubqueryNode, load: Load, context: SearchContext): Planning<Planned> {
+function* planSubquery(node: SubqueryNode, load: Load, context: SearchContext): Steps<Planned> {
   const body = yield* context.plan(node.body, node.once ? once : { ...load, wanted: Infinity });
   context.estimator.sizes.set(node.variable, body.rows);
   return {

@@ -147,6 +147,7 @@ function tryEvaluate(
       },
       work(units) {
         if ((context.foldedUnits += units) > foldedUnitsMax) throw postpone();
+        return false;
       },
     });
   } catch (error) {

@@ -1,6 +1,6 @@
-import { isArray, type Value } from '@themisdb/base';
+import { isArray, type Value, type Steps } from '@themisdb/base';
 import { storedIdOf, findNamed, type Catalog, type CollectionInfo } from '@themisdb/catalog';
-import { type Evaluate, type EvaluationContext, settle, type Steps } from '@themisdb/expression';
+import { type Evaluate, type EvaluationContext, settle } from '@themisdb/expression';
 import { findEntity, type EntityLocation } from '../entity-id.ts';
 import { fetchRecords } from './fetch-records.ts';
 import { mapRows } from '../map-rows.ts';

@@ -1,8 +1,8 @@
-import { isArray, type Value } from '@themisdb/base';
+import { isArray, type Value, type Steps } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { StoredRecord, TableReader } from '@themisdb/storage';
-import { type Evaluate, type EvaluationContext, settle, type Steps } from '@themisdb/expression';
+import { type Evaluate, type EvaluationContext, settle } from '@themisdb/expression';
 import { uuidOfId, uuidOfKeyValue, uuidOfUrn } from '../entity-id.ts';
 import type { Test } from '../filter.ts';
 import { mapRows } from '../map-rows.ts';

@@ -1,9 +1,9 @@
-import { objectFrom, type Value } from '@themisdb/base';
+import { objectFrom, type Value, type Steps } from '@themisdb/base';
 import { countsOf } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import type { AttributePath, CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { StoredRecord } from '@themisdb/storage';
-import type { Evaluate, Steps } from '@themisdb/expression';
+import type { Evaluate } from '@themisdb/expression';
 import type { Batches, Operator, Execution } from '../operator.ts';
 import { measureIndex } from './search-scan.ts';
 

@@ -1,4 +1,4 @@
-import { compareBytes, isNumber, type Value } from '@themisdb/base';
+import { compareBytes, isNumber, type Value, type Steps } from '@themisdb/base';
 import { uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { PathReader } from '../../format/codec/path-reader.ts';
@@ -123,7 +123,7 @@ export class Adjacency {
   }
 
   /** Must run to its end before the first `read`. Yields where the caller may pause. */
-  finishLoad(): Generator<void, void> {
+  finishLoad(): Steps<void> {
     return this.#loaded.pack(this.#ids.length);
   }
 

@@ -1,3 +1,4 @@
+import type { Steps } from '@themisdb/base';
 import { noVertex, type EdgeStore, type Side } from './edge-store.ts';
 import { grown } from './slot-table.ts';
 
@@ -39,7 +40,7 @@ export class PackedEdges implements EdgeStore {
   }
 
   /** Builds the lists with a counting sort, after the last `add`. Yields where the caller may pause. */
-  *pack(vertexCount: number): Generator<void, void> {
+  *pack(vertexCount: number): Steps<void> {
     const ends = this.#ends.subarray(0, 2 * this.#count);
     const starts = new Int32Array(2 * vertexCount + 2);
     for (let at = 0; at < ends.length; at++) {

@@ -1,7 +1,7 @@
-import type { Value } from '@themisdb/base';
+import type { Value, Reads } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { IndexKind } from '../../contract/index-kind.ts';
-import type { Cached, Reads, SearchRequest, SlotSet } from '../../contract/search-index.ts';
+import type { Cached, SearchRequest, SlotSet } from '../../contract/search-index.ts';
 import type { CommittedRecord } from '../../format/record.ts';
 import { ComparisonTest, ExpressionTest, type ColumnTest } from './column-test.ts';
 import { keyOf, pageSlots, valuesAt, type Column } from './column.ts';

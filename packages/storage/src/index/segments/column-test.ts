@@ -1,10 +1,12 @@
-import { compareValues, isArray, isNumber, type Value } from '@themisdb/base';
 import {
+  compareValues,
+  isArray,
+  isNumber,
+  type Value,
   immediately,
-  type Comparison,
-  type FilterTest,
   type Reads,
-} from '../../contract/search-index.ts';
+} from '@themisdb/base';
+import type { Comparison, FilterTest } from '../../contract/search-index.ts';
 import { valuesAt, type Column, type ValueTest } from './column.ts';
 
 const testedRowsMax = 128;

@@ -1,8 +1,7 @@
-import { compareBytes, hasCode, type Awaitable } from '@themisdb/base';
+import { compareBytes, hasCode, type Awaitable, type Reads } from '@themisdb/base';
 import type {
   Cached,
   CachePriority,
-  Reads,
   SegmentBlocks,
   SegmentIndex,
   SlotSet,

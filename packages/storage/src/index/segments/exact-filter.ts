@@ -1,7 +1,7 @@
-import type { Value } from '@themisdb/base';
+import type { Value, Reads } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { IndexKind } from '../../contract/index-kind.ts';
-import type { Cached, PlainFilter, Reads, RowTest, SlotSet } from '../../contract/search-index.ts';
+import type { Cached, PlainFilter, RowTest, SlotSet } from '../../contract/search-index.ts';
 import type { StoredRecord } from '../../contract/transaction.ts';
 import { allRuns } from './column-search.ts';
 import { ExpressionTest } from './column-test.ts';

@@ -1,5 +1,5 @@
-import { MinHeap } from '@themisdb/base';
-import type { Reads, SearchHit, SearchSteps } from '../../contract/search-index.ts';
+import { MinHeap, type Reads } from '@themisdb/base';
+import type { SearchHit, SearchSteps } from '../../contract/search-index.ts';
 import type { StoredRecord } from '../../contract/transaction.ts';
 import type { HitOrder, Ranked } from './hit-order.ts';
 

@@ -13,11 +13,11 @@
 // Invariants:
 // 1. The value of a slot is either unknown, or that of its version of the record.
 // 2. A column's name stands for the same attribute in every definition of the collection.
-import { type Awaitable, isThemisError, type Env } from '@themisdb/base';
+import { type Awaitable, isThemisError, type Env, type Reads } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { KvSnapshot } from '@themisdb/kv';
 import type { IndexOwner } from '../../contract/index-owner.ts';
-import type { Reads, SegmentSource } from '../../contract/search-index.ts';
+import type { SegmentSource } from '../../contract/search-index.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { ReadViews } from '../../mvcc/read-views.ts';
 import { ColumnBuilder, pageSlots, type Column } from './column.ts';

@@ -1,4 +1,5 @@
-import type { Reads, SlotSet } from '../../contract/search-index.ts';
+import type { Reads } from '@themisdb/base';
+import type { SlotSet } from '../../contract/search-index.ts';
 import type { DiskSegment } from './disk-segment.ts';
 import type { MemorySegment } from './memory-segment.ts';
 import type { Layer, Segment } from './segment.ts';

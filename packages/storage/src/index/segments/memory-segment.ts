@@ -1,11 +1,6 @@
-import { ByteWriter } from '@themisdb/base';
+import { ByteWriter, immediately, type Reads } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
-import {
-  immediately,
-  type InMemoryIndex,
-  type Reads,
-  type SlotSet,
-} from '../../contract/search-index.ts';
+import type { InMemoryIndex, SlotSet } from '../../contract/search-index.ts';
 import { roundedVersionOf } from '../../format/envelope.ts';
 import { ownedPrefixBytes, ownerBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';

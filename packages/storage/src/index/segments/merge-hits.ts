@@ -1,11 +1,5 @@
-import { compareBytes } from '@themisdb/base';
-import {
-  spareHits,
-  type IndexSearch,
-  type Pause,
-  type Reads,
-  type SlotHit,
-} from '../../contract/search-index.ts';
+import { compareBytes, type Pause, type Reads } from '@themisdb/base';
+import { spareHits, type IndexSearch, type SlotHit } from '../../contract/search-index.ts';
 import type { Segment } from './segment.ts';
 
 export interface SegmentHit extends SlotHit {

@@ -1,10 +1,10 @@
-import { hasCode, utf8Decode, utf8Encode, type Env } from '@themisdb/base';
+import { hasCode, utf8Decode, utf8Encode, type Env, type Reads } from '@themisdb/base';
 import type { KvEngine, KvOperation, KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { IndexInfo } from '@themisdb/catalog';
 import { closingError } from '../../contract/errors.ts';
 import type { IndexOwner } from '../../contract/index-owner.ts';
-import type { Reads, SegmentKind, SegmentSource } from '../../contract/search-index.ts';
+import type { SegmentKind, SegmentSource } from '../../contract/search-index.ts';
 import { DiskSegment, section } from './disk-segment.ts';
 import type { VisibleSegment } from './layout.ts';
 import {

@@ -1,4 +1,5 @@
-import type { Reads, SegmentIndex, SlotSet } from '../../contract/search-index.ts';
+import type { Reads } from '@themisdb/base';
+import type { SegmentIndex, SlotSet } from '../../contract/search-index.ts';
 import type { OwnerRange } from '../memory/record-writes.ts';
 import type { ColumnBuilder } from './column.ts';
 import type { Deletions } from './slot-sets.ts';

@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { type Value, resultOf, type Reads } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { themisError, uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
@@ -10,13 +10,11 @@ import type {
   ReachRequest,
 } from '../../contract/adjacency.ts';
 import {
-  resultOf,
   scoreOf,
   undecided,
   type IndexSearch,
   type LocalIndex,
   type MeasureScope,
-  type Reads,
   type SearchHit,
   type SearchRequest,
   type SearchSteps,

@@ -1,6 +1,6 @@
-import { ByteWriter } from '@themisdb/base';
+import { ByteWriter, type Reads } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
-import type { Reads, SegmentOutput, SegmentSource, SlotSet } from '../../contract/search-index.ts';
+import type { SegmentOutput, SegmentSource, SlotSet } from '../../contract/search-index.ts';
 import { ownerBytes } from '../../format/keys.ts';
 import { ownersPerPage, section } from './disk-segment.ts';
 import { blockKey } from './local-keys.ts';

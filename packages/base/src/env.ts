@@ -31,9 +31,9 @@ export interface Env {
 
 /** Counts the work that a node does for its clients. */
 export interface Foreground {
-  /** The requests that the node has answered and the log entries that it has applied, for `Pacer`. */
+  /** The requests that the node has answered and the log entries that it has applied, for background work. */
   events: number;
-  /** The requests that it has answered within `shortRequestMs`, for `LongWork`. */
+  /** The requests that it has answered within `shortRequestMs`, for `GivingWay`. */
   shortRequests: number;
 }
 
@@ -103,7 +103,7 @@ export interface Timers {
   after(delayMs: number, run: () => void): TimerHandle;
   /** Resolves after at least `delayMs`; rejects with the signal's reason when it aborts first. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
-  /** Yields to the event loop, so that pending I/O can run. Long loops await it periodically. */
+  /** Resolves in the next turn of the event loop, after pending I/O. A long loop pauses with a `TimeSlice` instead. */
   yield(): Promise<void>;
   /** Calls `run` at the end of this event loop turn, after the I/O that is ready. Calls run in order. */
   defer(run: () => void): void;

@@ -14,6 +14,8 @@ import {
   type Holder,
   type Value,
   type Steps,
+  Scheduler,
+  TimeSlice,
 } from '@themisdb/base';
 import { positionAt, type Span } from '@themisdb/aql';
 import { indexKinds } from '@themisdb/models';
@@ -31,7 +33,6 @@ import { areAllWhole } from '@themisdb/catalog';
 import type { Fragment } from './exec/fragment.ts';
 import { runFragment } from './exec/run-fragment.ts';
 import { pastDeadline, asQueryError } from './exec/run.ts';
-import { QueryScheduler } from './exec/query-scheduler.ts';
 import { SpillFolder } from './exec/spill/spill-folder.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
 import { PlanCache, type Prepared, type PlanRequest } from './plan-cache.ts';
@@ -76,8 +77,6 @@ export const defaultQueryLimits: QueryLimits = {
   resultCacheBytes: 64 * 1024 * 1024,
 };
 
-/** How long planning may run before it yields to the event loop. */
-const planSliceMs = 5;
 /** After schema changes have overtaken this many plans, the next one is made without a pause. */
 const slicedPlansMax = 3;
 /** A plan that has samples can turn out to need further ones. */
@@ -110,7 +109,7 @@ class Engine implements QueryEngine {
   /** The plans that are being made, by `sharedKeyOf`. */
   readonly #planning = new Map<string, Promise<Prepared>>();
   readonly #running = new InFlightList<ListedQuery>();
-  readonly #scheduler: QueryScheduler;
+  readonly scheduler: Scheduler;
   readonly memory: Quota;
   programRuns = 0;
   readonly operatorRuns = new Map<string, number>();
@@ -123,7 +122,7 @@ class Engine implements QueryEngine {
   constructor(options: QueryEngineOptions) {
     this.#options = options;
     this.#limits = { ...defaultQueryLimits, ...options.limits };
-    this.#scheduler = new QueryScheduler(options.env.timers, options.onTimeSlice);
+    this.scheduler = new Scheduler(options.env.timers, options.onTimeSlice);
     this.memory = new Quota(this.#limits.memoryBytesTotalMax, memoryShare);
     const { spillBytesMax, spillThresholdBytes = thresholds.spillThresholdBytes } = this.#limits;
     if (options.spill !== undefined && spillBytesMax > 0) {
@@ -169,7 +168,7 @@ class Engine implements QueryEngine {
     const { namespace, text } = fragment as unknown as Fragment;
     return runFragment(sources, fragment, {
       env: this.#options.env,
-      scheduler: this.#scheduler,
+      scheduler: this.scheduler,
       pool: this.memory,
       spill: this.spill,
       name: { id: this.#nextId(), namespace, text },
@@ -181,12 +180,8 @@ class Engine implements QueryEngine {
     return Promise.resolve(rejecting(() => this.start(request)));
   }
 
-  admit(holder: Holder | undefined): Promise<void> | undefined {
-    return this.#scheduler.admit(holder);
-  }
-
   start(request: PlanRequest): Awaitable<QueryRun> {
-    const turn = this.#scheduler.admit(request.holder);
+    const turn = this.scheduler.admit(request.holder);
     return turn === undefined ? this.#start(request) : turn.then(() => this.#start(request));
   }
 
@@ -217,7 +212,7 @@ class Engine implements QueryEngine {
         request.signal,
       );
       // All waiters get here at once, and would be admitted before any of them has taken time.
-      await this.#scheduler.next(request.holder);
+      await this.scheduler.next(request.holder);
       const cached = this.#plans.findCached(request);
       if (cached !== undefined && this.#plans.isCurrent(cached, request))
         return await this.#launch(cached, launch);
@@ -249,7 +244,7 @@ class Engine implements QueryEngine {
       : scopeOfPlan(launch.request, prepared);
     const catching = store.catchUp(scope);
     if (catching === false && scope === undefined) return this.#launchNow(prepared, launch);
-    if (catching instanceof Promise) this.#scheduler.end();
+    if (catching instanceof Promise) this.scheduler.end();
     return andThen(catching, (isCaughtUp) => {
       const consistency = merge(launch.request.consistency, { isCaughtUp, scope });
       const later = merge(launch, { request: merge(launch.request, { consistency }) });
@@ -316,7 +311,7 @@ class Engine implements QueryEngine {
     const settings = this.#settings(request, this.#options.env.clock.monotonicMs());
     const { plan, ast } =
       this.#plans.findCached(request) ?? (await this.#prepare(request, settings));
-    this.#scheduler.end();
+    this.scheduler.end();
     if (plan.commitEvery === undefined || ast.mode === 'explain') return undefined;
     return { commitEvery: plan.commitEvery, collectionId: plan.writes[0]!.id };
   }
@@ -340,7 +335,7 @@ class Engine implements QueryEngine {
   async plan(request: QueryRequest): Promise<Explanation> {
     const settings = this.#settings(request, this.#options.env.clock.monotonicMs());
     const prepared = this.#plans.findCached(request) ?? (await this.#prepare(request, settings));
-    this.#scheduler.end();
+    this.scheduler.end();
     if (request.sql === undefined) return explainPlan(prepared, this.#plans.statistics);
     const { unsupported } = prepared.executable;
     const executor = unsupported === undefined ? 'program' : `operators, because of ${unsupported}`;
@@ -438,13 +433,11 @@ class Engine implements QueryEngine {
       if (clock.monotonicMs() >= settings.deadlineMs) throw pastDeadline(settings.maxRuntimeMs);
       throwIfAborted(request.signal);
     };
-    let sliceEndMs = clock.monotonicMs() + planSliceMs;
-    const pause = (): Promise<void> | undefined =>
-      clock.monotonicMs() < sliceEndMs
-        ? undefined
-        : this.#scheduler
-            .next(request.holder)
-            .then(() => void (sliceEndMs = clock.monotonicMs() + planSliceMs));
+    const slice = TimeSlice.forQuery(this.#options.env, {
+      scheduler: this.scheduler,
+      holder: request.holder,
+    });
+    const pause = (): Promise<void> | undefined => slice.next();
     try {
       const loading = this.#plans.loadParserFor(
         request,
@@ -460,7 +453,7 @@ class Engine implements QueryEngine {
         );
         const { unsampled = [] } = prepared;
         if (unsampled.length === 0 || round === samplingRoundsMax) return prepared;
-        this.#scheduler.end();
+        this.scheduler.end();
         for (const [collection, scope] of unsampled) {
           loaded.push(await this.#plans.samples.load(collection, scope, pause));
           check();
@@ -471,29 +464,27 @@ class Engine implements QueryEngine {
     }
   }
 
-  /** Runs `steps` to completion in slices of `planSliceMs`. Each slice starts with `check`, which may throw. */
+  /** Runs `steps` to completion in time slices. Each slice starts with `check`, which may throw. */
   async #withPauses<T>(
     steps: Steps<T>,
     { name, holder }: Pick<QuerySettings, 'name' | 'holder'>,
     check: () => void,
   ): Promise<T> {
-    const turn = this.#scheduler.admit(holder);
+    const turn = this.scheduler.admit(holder);
     if (turn !== undefined) await turn.then(check);
-    const { clock } = this.#options.env;
-    let sliceEndMs = clock.monotonicMs() + planSliceMs;
-    this.#scheduler.begin(name);
+    const slice = TimeSlice.forQuery(this.#options.env, { scheduler: this.scheduler, holder });
+    this.scheduler.begin(name);
     try {
       for (;;) {
         const next = steps.next();
         if (next.done === true) return next.value;
-        if (clock.monotonicMs() < sliceEndMs) continue;
-        await this.#scheduler.next(holder);
+        if (!slice.isOver) continue;
+        await slice.pause();
         check();
-        this.#scheduler.begin(name);
-        sliceEndMs = clock.monotonicMs() + planSliceMs;
+        this.scheduler.begin(name);
       }
     } catch (error) {
-      this.#scheduler.end();
+      this.scheduler.end();
       throw error;
     }
   }
@@ -529,7 +520,7 @@ class Engine implements QueryEngine {
     const id = request.sql?.isPolicy === true ? 'policy' : (write?.id ?? this.#nextId());
     return {
       env: this.#options.env,
-      scheduler: this.#scheduler,
+      scheduler: this.scheduler,
       name: { id, namespace: request.namespace, text: request.text },
       pool: this.memory,
       spill: this.spill,

@@ -1,14 +1,16 @@
 import { themisError, type QueryAdvice } from '@themisdb/protocol';
-import { Cancellation, type Env, type Holder, type InFlightList, type Quota } from '@themisdb/base';
+import {
+  Cancellation,
+  type Env,
+  type Holder,
+  type InFlightList,
+  type Quota,
+  type QueryIdentity,
+  type Scheduler,
+} from '@themisdb/base';
 import type { Store, Transaction } from '@themisdb/storage';
 import type { Statistics } from '@themisdb/planner';
-import type {
-  FinishedQuery,
-  QueryIdentity,
-  QueryRun,
-  RunningQuery,
-} from './contract/query-engine.ts';
-import type { QueryScheduler } from './exec/query-scheduler.ts';
+import type { FinishedQuery, QueryRun, RunningQuery } from './contract/query-engine.ts';
 import type { SpillFolder } from './exec/spill/spill-folder.ts';
 import type { Prepared, PlanRequest } from './plan-cache.ts';
 import type { CachedRun } from './results/cached-run.ts';
@@ -18,7 +20,7 @@ import type { Spool } from './exec/spill/spool.ts';
 /** A request's options, validated and capped by the engine's limits. */
 export interface QuerySettings {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
-  readonly scheduler: QueryScheduler;
+  readonly scheduler: Scheduler;
   readonly name: QueryIdentity;
   readonly pool: Quota;
   readonly spill: SpillFolder | undefined;

@@ -1,4 +1,4 @@
-import { type Awaitable, Pacer, prefetch } from '@themisdb/base';
+import { type Awaitable, prefetch, TimeSlice } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { packEntries, prepareFiles, type PackedRun } from '@themisdb/kv';
 import { lastChange, type ChangeLog } from './changes/change-log.ts';
@@ -117,7 +117,7 @@ export class ShardMachine implements StateMachine {
     const { gte, lt } = rangeOf(keys.prefix());
     await this.#checkpointer.suspendDuring(async () => {
       await engine.write([{ type: 'deleteRange', gte, lt }, ...searchIndexes.beforeInstall()]);
-      for await (const run of new Pacer(this.#context.env).each(prefetch(runs))) {
+      for await (const run of TimeSlice.background(this.#context.env).each(prefetch(runs))) {
         const writes = writesOfRun(run, this.#context.limits);
         await prepareFiles(engine, writes);
         await engine.write(writes);

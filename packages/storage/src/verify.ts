@@ -1,4 +1,4 @@
-import { crc32c, equalBytes } from '@themisdb/base';
+import { crc32c, equalBytes, TimeSlice } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { shownNameOf, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import { decodeCount } from './format/counters.ts';
@@ -194,11 +194,12 @@ class Verifier {
     const { context } = shard;
     const wanted: Wanted[] = [];
     const claims: Wanted[] = [];
+    const slice = TimeSlice.background(context.env);
     for (const record of batch) {
       for (const index of indexes) {
         const document = decodeBody(collection, record.value, envelopeBytes);
         const encoder = context.encoderOf(index);
-        for (const _ of encoder.precompute?.(document) ?? []) await context.env.timers.yield();
+        for (const _ of encoder.precompute?.(document) ?? []) await slice.pause();
         const entries = encoder.entriesOf(document, ownerOfEntry(record.key));
         expected.set(index.id, expected.get(index.id)! + entries.length);
         for (const entry of entries) {

@@ -38,6 +38,7 @@ import {
   type Value,
   type ValueObject,
   hasCode,
+  TimeSlice,
 } from '@themisdb/base';
 import {
   shownNameOf,
@@ -398,14 +399,15 @@ function overtaken(): Error {
 }
 
 /** Yields the lines, followed by the `$end` line. */
-async function* asPiece({ env }: OpenDatabase, lines: Lines<BackupEnd>): Lines {
+async function* asPiece({ env, queries }: OpenDatabase, lines: Lines<BackupEnd>): Lines {
   const withEnd = async function* (): Lines {
     yield line({ $end: yield* lines });
   };
+  const slice = TimeSlice.forCaller(env, { scheduler: queries.scheduler });
   for await (const chunk of withEnd()) {
     yield chunk;
     // With cached records and a fast reader, this loop would otherwise never yield to the event loop.
-    await env.timers.yield();
+    await slice.pause();
   }
 }
 
@@ -567,7 +569,7 @@ async function* linesOf(
   const piece = new ByteWriter();
   let count = 0;
   for await (const batch of inSmallBatches(records)) {
-    const turn = queries.admit(undefined);
+    const turn = queries.scheduler.admit(undefined);
     if (turn !== undefined) await turn;
     piece.length = 0;
     for (const record of batch) {

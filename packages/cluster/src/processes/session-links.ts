@@ -164,6 +164,7 @@ export class SessionLinks {
 
   async #awaitCommitsOf(ended: number): Promise<void> {
     // The last calls may have arrived together with the end of the link.
+    // oxlint-disable-next-line no-restricted-properties
     await this.#options.env.timers.yield();
     const own = [...this.#commits].filter(([, process]) => process === ended);
     await Promise.allSettled(own.map(([committing]) => committing));

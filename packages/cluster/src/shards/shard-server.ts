@@ -155,6 +155,7 @@ export class ShardServer implements ShardService, SnapshotLender {
     });
     for (let left = calls.length; left > 0;) {
       if (ready.length === 0) await new Promise<void>((resolve) => (wake = resolve));
+      // oxlint-disable-next-line no-restricted-properties
       if (ready.length < left) await this.#env.timers.yield();
       if (bug !== undefined) throw bug;
       let bytes = 0;

@@ -8,6 +8,7 @@ import {
   type Awaitable,
   type Env,
   type TimerHandle,
+  TimeSlice,
 } from '@themisdb/base';
 import { themisError, retryError, retryReasonOf } from '@themisdb/protocol';
 import {
@@ -254,8 +255,9 @@ export class LockHolder {
     how: Acquisition,
   ): Promise<Acquired> {
     let { status, skipped } = unchanged;
+    const slice = TimeSlice.urgent(this.#deps.env);
     for (let at = 0; at < locks.length; at += locksPerRequestMax) {
-      if (at > 0) await this.#deps.env.timers.yield();
+      if (at > 0) await slice.pause();
       const result = await this.acquire(shard, locks.slice(at, at + locksPerRequestMax), how);
       if (status !== 'stale' && result.status !== 'unchanged') status = result.status;
       skipped = skipped.concat(result.skipped);

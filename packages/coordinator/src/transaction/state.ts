@@ -8,6 +8,7 @@ import {
   noItems,
   waitUntil,
   type WaitFor,
+  type Turns,
 } from '@themisdb/base';
 import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
@@ -15,7 +16,6 @@ import type {
   Timestamp,
   TransactionOptions,
   WriteOrigin,
-  WriterScheduler,
   CollectionRules,
   CatalogView,
 } from '@themisdb/storage';
@@ -52,8 +52,8 @@ export class TransactionState {
   readonly options: TransactionOptions;
   readonly readOnly: boolean;
   readonly priorityLock: PriorityHolder | undefined;
-  /** Set if the transaction works for a caller. */
-  scheduler: WriterScheduler | undefined;
+  /** The caller for whom the transaction works, if any. */
+  turns: Turns = noCaller;
   /** Set if that caller is not trusted. */
   rowGuard: RowGuard | undefined;
   readonly reads: ReadState;
@@ -229,14 +229,11 @@ export class TransactionState {
   }
 
   /** Returns a time slice whose pauses end with an error once the transaction is cancelled or has ended. */
-  timeSlice(lengthMs?: number): TimeSlice {
-    const wait = async (yielding: Promise<void>): Promise<void> => {
-      await this.waitFor(yielding);
-      const turn = this.scheduler?.awaitTurn();
-      if (turn !== undefined) await this.waitFor(turn);
+  timeSlice(): TimeSlice {
+    return TimeSlice.forCaller(this.deps.env, this.turns, async (turn) => {
+      await this.waitFor(turn);
       this.mustBeOpen();
-    };
-    return new TimeSlice(this.deps.env, wait, lengthMs, true);
+    });
   }
 
   get waitFor(): WaitFor {
@@ -272,7 +269,7 @@ export class TransactionState {
 
   /** The time slice of the writes, which rules and indexes can make slow. */
   get slice(): TimeSlice {
-    return (this.#slice ??= this.timeSlice(sliceMs));
+    return (this.#slice ??= this.timeSlice());
   }
 
   resetSlice(): void {
@@ -385,11 +382,12 @@ export class TransactionState {
   }
 }
 
+const noCaller: Turns = {};
+
 type Status = 'open' | 'committing' | 'committed' | 'rolled-back';
 
 /** The measured heap size of one buffered record or index entry, at its peak during the commit. */
 const itemBytes = 900;
-const sliceMs = 20;
 const readKeyBytes = 120;
 /**
  * Memory is charged in increments of at least this size, so small transactions, the common case, are

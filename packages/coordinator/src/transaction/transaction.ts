@@ -1,4 +1,4 @@
-import { preciseNowMs, rejecting, type Awaitable, type Lease } from '@themisdb/base';
+import { preciseNowMs, rejecting, type Awaitable, type Lease, type Turns } from '@themisdb/base';
 import { type TokenRange } from '@themisdb/sharding';
 import { rangeOfNamespace, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { beingChanged } from '@themisdb/storage/catalog';
@@ -16,7 +16,6 @@ import {
   type Timestamp,
   type Transaction,
   type Writer,
-  type WriterScheduler,
   type RowLimits,
   type TableReader,
   type TableWriter,
@@ -359,8 +358,8 @@ export class StoreTransaction implements Transaction {
     this.#state.rowGuard ??= new RowGuard(limits, this.#state.deps.env.random);
   }
 
-  writeAs(writer: Writer, scheduler?: WriterScheduler, sight?: WriterSight): void {
-    this.#state.scheduler = scheduler;
+  writeAs(writer: Writer, turns?: Turns, sight?: WriterSight): void {
+    if (turns !== undefined) this.#state.turns = turns;
     this.#state.origin.writer = writer;
     this.#state.origin.sight = sight;
   }

@@ -100,8 +100,9 @@ async function copySeries(
   snapshot: Transaction,
   source: CollectionInfo,
   target: CollectionInfo,
-  { database: { store, env }, caller }: Session,
+  session: Session,
 ): Promise<void> {
+  const slice = session.timeSlice();
   for await (const rows of inSmallBatches(snapshot.reader(source).scan())) {
     for (const row of rows) {
       const { _key, ...tags } = storedPartOf(row);
@@ -112,12 +113,12 @@ async function copySeries(
           values: Array.from(values),
           isVerbatim: true,
         };
-        await runTransaction(store, {}, (transaction) =>
+        await runTransaction(session.database.store, {}, (transaction) =>
           transaction.writer(target).putPoints([points]),
         );
       }
     }
-    await env.timers.yield();
-    caller.checkDeadline();
+    await slice.pause();
+    session.caller.checkDeadline();
   }
 }

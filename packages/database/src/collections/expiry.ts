@@ -5,6 +5,7 @@ import {
   type Env,
   type ThemisError,
   type TimerHandle,
+  TimeSlice,
 } from '@themisdb/base';
 import { ttlIndex, ttlTimeMs } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
@@ -140,8 +141,9 @@ export class Expiry {
    * Returns false if the turn ended before the batch did.
    */
   async #removeOrSplit(pass: Pass, uuids: readonly Uuid[], untilMs: number): Promise<boolean> {
-    const { clock, timers } = this.#deps.env;
-    await timers.yield();
+    const { clock } = this.#deps.env;
+    // A pass limits its own time, and must keep up with the writes.
+    await TimeSlice.urgent(this.#deps.env).pause();
     // A turn must advance, or entities that cannot be removed would block the later ones.
     const isOver = pass.hasAdvanced && clock.monotonicMs() >= pass.endMs;
     if (isOver || !this.#isActive()) return false;

@@ -22,10 +22,10 @@ const parts = 8n;
 const readTogether = 32;
 
 /** Lets other requests run between the batches of a schema change. The caller's deadline cancels the change. */
-export async function pauseChange({ database, caller }: Session): Promise<void> {
-  await database.env.timers.yield();
-  database.mustBeOpen();
-  caller.checkDeadline();
+export async function pauseChange(session: Session): Promise<void> {
+  await session.timeSlice().pause();
+  session.database.mustBeOpen();
+  session.caller.checkDeadline();
 }
 
 /** Loads the rows that `source` sees into the hidden copy of their table. */

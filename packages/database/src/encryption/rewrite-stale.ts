@@ -1,4 +1,4 @@
-import { makeObject, type Env } from '@themisdb/base';
+import { makeObject, type Env, TimeSlice } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { lockInTheWay, runTransaction, type Store } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
@@ -8,7 +8,7 @@ import type { DocumentCipher } from './document-cipher.ts';
 export interface ReencryptionDeps {
   readonly store: Store;
   readonly cipher: DocumentCipher;
-  readonly env: Pick<Env, 'timers' | 'log'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'foreground' | 'log'>;
 }
 
 const batchRows = 100;
@@ -23,6 +23,7 @@ export async function rewriteStale(
   onProgress?: (done: number) => void,
 ): Promise<boolean> {
   const snapshot = await store.beginSnapshot({ readOnly: true });
+  const slice = TimeSlice.background(env);
   let [isDone, done] = [true, 0];
   try {
     for await (const records of inSmallBatches(snapshot.reader(collection).scan({ batchRows }), {
@@ -38,7 +39,7 @@ export async function rewriteStale(
           collection,
           stale.splice(0, batchRows).map(({ uuid }) => uuid),
         );
-        await env.timers.yield();
+        await slice.pause();
       } while (stale.length > 0);
     }
   } finally {

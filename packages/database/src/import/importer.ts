@@ -229,7 +229,7 @@ export class Importer implements NdjsonSink {
 
   constructor(options: ImporterOptions) {
     this.#options = options;
-    this.#slice = options.slice ?? new TimeSlice(options.env);
+    this.#slice = options.slice ?? TimeSlice.urgent(options.env);
     this.#jsonColumns = options.isStored === true ? [] : jsonColumnsOf(options.collection);
     this.#encoder = options.store.rowEncoder(options.collection, options.limits);
   }

@@ -254,6 +254,7 @@ export class LiveQuery implements Rerun {
       this.#watch = watch;
       const { clock, timers } = database.env;
       const sentMs = clock.monotonicMs();
+      // oxlint-disable-next-line no-restricted-properties
       await Promise.all([registered, timers.yield()]);
       return clock.monotonicMs() - sentMs;
     } catch (thrown) {

@@ -73,8 +73,10 @@ export class RerunQueue {
     if (this.#isDraining) return;
     this.#isDraining = true;
     const { clock, timers } = this.#env;
+    // oxlint-disable-next-line no-restricted-properties
     await timers.yield();
     for (let startMs = clock.monotonicMs(); this.#startSome();) {
+      // oxlint-disable-next-line no-restricted-properties
       await timers.yield();
       const busyMs = clock.monotonicMs() - startMs;
       if (busyMs < burstMs || this.size < startsPerTurn) continue;

@@ -8,6 +8,8 @@ import {
   TimeSlice,
   type Awaitable,
   type Value,
+  type Scheduler,
+  type Holder,
 } from '@themisdb/base';
 import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import {
@@ -371,9 +373,17 @@ export class Session implements TransactionSource {
     );
   }
 
-  /** See `QueryEngine.admit`. */
+  get scheduler(): Scheduler {
+    return this.database.queries.scheduler;
+  }
+
+  get holder(): Holder {
+    return holderOf(this.caller.principal);
+  }
+
+  /** See `Scheduler.admit`. */
   awaitTurn(): Promise<void> | undefined {
-    return this.database.queries.admit(holderOf(this.caller.principal));
+    return this.scheduler.admit(this.holder);
   }
 
   /** Like `awaitTurn`, but the wait ends with an error once the caller's deadline has passed. */
@@ -384,9 +394,7 @@ export class Session implements TransactionSource {
 
   /** Begins the time slices of a long loop, which ends with an error once the caller's deadline has passed. */
   timeSlice(): TimeSlice {
-    return new TimeSlice(this.database.env, (yielding) =>
-      this.caller.wait(yielding).then(() => this.admit()),
-    );
+    return TimeSlice.forCaller(this.database.env, this, (turn) => this.caller.wait(turn));
   }
 
   /** Retry options that stop attempts, commits and waiting once the caller's deadline has passed. */

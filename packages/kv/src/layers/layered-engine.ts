@@ -7,6 +7,7 @@ import {
   thresholds,
   type Awaitable,
   type Env,
+  TimeSlice,
 } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { stalledCursor } from '../cursors.ts';
@@ -311,10 +312,11 @@ export class LayeredEngine implements KvEngine {
 
   async scrub(pause: (bytes: number) => Promise<void>): Promise<void> {
     const { files, inner, env } = this.store;
+    const slice = TimeSlice.background(env);
     for (const file of Array.from(files.all.values())) {
       if (file.extents === 0) continue;
       const view = this.#hold(undefined);
-      await files.inspect(file, () => env.timers.yield()).finally(() => this.store.release(view));
+      await files.inspect(file, () => slice.pause()).finally(() => this.store.release(view));
       await pause(file.summary.summaryAt);
     }
     await inner.scrub?.(pause);
@@ -448,12 +450,15 @@ export class LayeredEngine implements KvEngine {
       );
   }
 
+  /** Reads and writes wait for the work that pauses here. */
+  readonly #pause = (): Promise<void> => TimeSlice.urgent(this.store.env).pause();
+
   async #replace(extent: Extent, span: Span, bytes: Uint8Array | undefined): Promise<void> {
     const store = this.store;
     store.mustBeOpen();
     const file = bytes && (await store.files.create(bytes));
     try {
-      if (file !== undefined) await store.files.whole(file, () => store.env.timers.yield());
+      if (file !== undefined) await store.files.whole(file, this.#pause);
       await store.edit((edit) => {
         this.maintenance.abandonJobs(extent.placed.prefix);
         replaceDamaged(edit, extent, span, file);
@@ -505,10 +510,10 @@ export class LayeredEngine implements KvEngine {
 
   /** Returns the extent of a piece. If a merge has dropped its file since, a new one is added to `created`. */
   async #reusable({ stored }: FilePiece, created: RunFile[]): Promise<Extent> {
-    const { files, env } = this.store;
+    const { files } = this.store;
     const old = stored.placed.file;
     if (old.droppedIn === Infinity) return stored;
-    const bytes = await files.whole(old, () => env.timers.yield());
+    const bytes = await files.whole(old, this.#pause);
     const file = await files.create(bytes, files.pathOf(old.id));
     created.push(file);
     return { ...stored, placed: { ...stored.placed, file } };
@@ -602,7 +607,7 @@ export class LayeredEngine implements KvEngine {
           for (let i = before; i < ready.length; i++) bytes += ready[i]!.value.length;
           if ((passed += block?.places.length ?? 0) < 4 * pauseEntries) continue;
           passed = 0;
-          await this.store.env.timers.yield();
+          await this.#pause();
         }
         if (ready.length === 0) return;
         const batch = ready.splice(0, wanted);

@@ -1,5 +1,5 @@
 import { failShared } from '@themisdb/base/shared-state';
-import { ByteWriter, equalBytes, hasCode, type TimerHandle } from '@themisdb/base';
+import { ByteWriter, equalBytes, hasCode, type TimerHandle, TimeSlice } from '@themisdb/base';
 import { filterHash } from '../key-filter.ts';
 import { keyAfter, keyAt, withoutTombstones } from '../runs/block.ts';
 import { BlockMerge, liveBlocks } from '../runs/merge.ts';
@@ -44,7 +44,6 @@ interface Job {
   readonly keep?: (block: KvBlock) => KvBlock;
 }
 
-const sliceMs = 2;
 /** The share of the time that maintenance takes while the engine is in use. */
 const shareUnderLoad = 0.05;
 const startMs = 100;
@@ -78,7 +77,7 @@ export class Maintenance {
   #running: Promise<void> | undefined;
   #timer: TimerHandle | undefined;
   #isTrimming = false;
-  #slice = { startMs: 0, calls: 0 };
+  #slice: TimeSlice | undefined;
 
   constructor(store: LayerStore, options: MaintenanceOptions) {
     this.#store = store;
@@ -239,7 +238,11 @@ export class Maintenance {
 
   async #run(): Promise<void> {
     const store = this.#store;
-    this.#slice.startMs = store.env.clock.monotonicMs();
+    this.#slice = TimeSlice.background(store.env, {
+      activity: () => store.calls,
+      share: () => (this.#doLoadsWait ? 1 : shareUnderLoad),
+      signal: this.#closing.signal,
+    });
     await this.#survey();
     if (this.#options.owner !== undefined) return;
     // A new buffer for each file would keep the garbage collector busy.
@@ -397,24 +400,15 @@ export class Maintenance {
     edit.deleteFromRuns(region, span);
   }
 
-  /** Ends a time slice if it is over. Work for which loads wait does not rest. */
   async #pace(): Promise<void> {
-    const store = this.#store;
-    const { clock, timers } = store.env;
-    store.mustBeOpen();
-    const tookMs = clock.monotonicMs() - this.#slice.startMs;
-    if (tookMs < sliceMs) return;
-    const { calls } = store;
-    const isUrgent = store.manifest.regions.some(
+    this.#store.mustBeOpen();
+    await this.#slice!.next();
+  }
+
+  get #doLoadsWait(): boolean {
+    return this.#store.manifest.regions.some(
       (region) => region.layers.length > runsMax && runsOf(region).length >= runsMax,
     );
-    if (calls === this.#slice.calls || isUrgent) await timers.yield();
-    else
-      await timers.sleep(
-        Math.min(tookMs, 2 * sliceMs) * (1 / shareUnderLoad - 1),
-        this.#closing.signal,
-      );
-    this.#slice = { startMs: clock.monotonicMs(), calls };
   }
 }
 

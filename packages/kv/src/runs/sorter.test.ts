@@ -12,7 +12,7 @@ test.each(sampleByEffort([30_000, Infinity, 1200], 1))(
     const env = makeSimEnv(1);
     const { prng } = env;
     await env.run(async () => {
-      const sorter = new Sorter(env, new TimeSlice(env));
+      const sorter = new Sorter(env, TimeSlice.urgent(env));
       const entries = Array.from({ length: 4000 }, (_, n) => ({
         key: Uint8Array.from({ length: prng.pick([prng.below(12), 9, n % 300]) }, () =>
           n % 3 === 0 ? prng.below(256) : prng.pick([0, 0, 0, 0, 0, 255]),
@@ -42,7 +42,7 @@ test('with a cipher, the files do not show the entries', () => {
     const temporaryCipher = { encrypt: invert, decrypt: invert };
     const sorter = new Sorter(
       { disk: env.disk, random: env.random, temporaryCipher },
-      new TimeSlice(env),
+      TimeSlice.urgent(env),
     );
     sorter.add(Uint8Array.of(1), Buffer.from('secret'));
     await sorter.spill();

@@ -1,15 +1,17 @@
-import {
-  type Abortable,
-  type Awaitable,
-  type Cipher,
-  type Disk,
-  type Env,
-  type HeapConsumer,
-  type Holder,
-  type Log,
-  type Quota,
-  type TextPosition,
-  type Value,
+import type {
+  Abortable,
+  Awaitable,
+  Cipher,
+  Disk,
+  Env,
+  HeapConsumer,
+  Holder,
+  Log,
+  Quota,
+  TextPosition,
+  Value,
+  QueryIdentity,
+  Scheduler,
 } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
@@ -59,11 +61,8 @@ export interface QueryEngine {
   execute(request: QueryRequest): Promise<QueryRun>;
   /** Like `execute`, but returns a promise only if it has to wait, and so can throw as well as reject. */
   start(request: QueryRequest): Awaitable<QueryRun>;
-  /**
-   * Call this right before a piece of work for a caller that cannot pause. If the event loop is overdue, it returns a
-   * promise for the caller's turn. The engine does so itself before it plans or starts a query.
-   */
-  admit(holder: Holder | undefined): Promise<void> | undefined;
+  /** The engine takes its turns here, as all other work for a caller must. */
+  readonly scheduler: Scheduler;
   /** Begins a write that is going to commit on its own. Pass the result as `QueryRequest.write` to each attempt. */
   beginWrite(observer: WriteObserver): QueryWrite;
   /** Plans a modifying query, and returns how it is divided if it has `commitEvery`. */
@@ -230,14 +229,6 @@ export interface FinishedQuery {
   readonly stats: QueryStats;
   /** Returns the plan without any values, and the changes that could make it cheaper. */
   summarize(): { readonly plan: string; readonly advice: readonly QueryAdvice[] };
-}
-
-/** Identifies a query. All time slices of a query share the same object. */
-export interface QueryIdentity {
-  /** Same as `RunningQuery.id`. */
-  readonly id: string;
-  readonly namespace: string;
-  readonly text: string;
 }
 
 /** Hard limits that query options cannot exceed. They are also the defaults of those options. */

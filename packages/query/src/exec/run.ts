@@ -1,5 +1,4 @@
 import {
-  LongWork,
   type Env,
   type HeapConsumer,
   type Holder,
@@ -9,6 +8,9 @@ import {
   type Awaitable,
   andFinally,
   type Steps,
+  type QueryIdentity,
+  type Scheduler,
+  TimeSlice,
 } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
@@ -24,19 +26,17 @@ import {
   EvaluationSuspended,
 } from '@themisdb/expression';
 import type { QueryWarning } from '@themisdb/planner';
-import type { QueryIdentity } from '../contract/query-engine.ts';
 import { Meter } from './memory.ts';
 import { type Counters, type Execution, type ValueSpools, noCounts } from './operator.ts';
 import type { Profiler } from './profile.ts';
 import { RunContext, type ExecutionServices } from './run-context.ts';
-import type { QueryScheduler } from './query-scheduler.ts';
 import type { QueryFiles, SpillFolder, TemporaryFile } from './spill/spill-folder.ts';
 import { RunSpools, type Spool } from './spill/spool.ts';
 
 /** What all attempts of a query share. */
 export interface ExecutionSettings {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'heap' | 'foreground'>;
-  readonly scheduler: QueryScheduler;
+  readonly scheduler: Scheduler;
   readonly name: QueryIdentity;
   readonly memoryLimit: number;
   readonly pool: Quota;
@@ -76,9 +76,6 @@ interface ExecutionOptions {
   };
 }
 
-/** How long a query may run before it yields to the event loop. */
-const sliceMs = 5;
-
 /** The longest delay before a sleeping query notices that it was killed. */
 const sleepMsMax = 50;
 
@@ -99,9 +96,7 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
   readonly #settings: ExecutionSettings;
   readonly #options: ExecutionOptions;
   #shared: Map<number, unknown> | undefined;
-  #sliceStartMs: number;
-  #sliceEndMs: number;
-  #work: LongWork | undefined;
+  readonly #slice: TimeSlice;
   #listIndexes: ExecutionServices['listIndexes'] | undefined;
   #invariants: ExecutionServices['invariants'] | undefined;
   #context: EvaluationContext | undefined;
@@ -130,8 +125,7 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
     this.profiler = options.profiler;
     const startMs = env.clock.monotonicMs();
     if (options.heapConsumer !== undefined) env.heap?.sample(options.heapConsumer, startMs);
-    this.#sliceStartMs = startMs;
-    this.#sliceEndMs = startMs + sliceMs;
+    this.#slice = TimeSlice.forQuery(env, settings, startMs);
     this.pausable = new RunContext(this, options, options.nowMs ?? env.clock.nowMs(), true);
   }
 
@@ -216,15 +210,11 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
 
   checkpoint(): boolean {
     this.memory.takeTransient();
-    return this.#check() >= this.#sliceEndMs || this.pausable.mustPause;
+    return this.#slice.isOverAt(this.#check()) || this.pausable.mustPause;
   }
 
   async pause(): Promise<void> {
-    const { env, scheduler, holder } = this.#settings;
-    const work = (this.#work ??= new LongWork(env));
-    await scheduler.next(holder, work.endSlice(env.clock.monotonicMs() - this.#sliceStartMs));
-    this.#sliceStartMs = env.clock.monotonicMs();
-    this.#sliceEndMs = this.#sliceStartMs + work.beginSlice(sliceMs);
+    await this.#slice.pause();
     this.pausable.beginTimeSlice();
     this.#check();
   }

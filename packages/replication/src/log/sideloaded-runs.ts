@@ -14,7 +14,7 @@
 // 3. The engine's copy may be the better one, even if a crash has lost the batch that named it. The engine keeps such leftovers
 //    until the files of all unapplied entries have been mended from them.
 
-import { concatBytes, writeFile, type Disk, type Env } from '@themisdb/base';
+import { concatBytes, writeFile, type Disk, type Env, TimeSlice } from '@themisdb/base';
 import { describeRun, mendingEnding, mendRun, type KvDamage } from '@themisdb/kv';
 import { ingestedFileOf, markFileAsDamaged } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
@@ -24,7 +24,7 @@ import type { LogPosition } from './entry-cache.ts';
 export const sideloadedKind = 19;
 
 export interface SideloadDeps {
-  readonly env: Pick<Env, 'disk' | 'log' | 'timers'>;
+  readonly env: Pick<Env, 'disk' | 'log' | 'clock' | 'timers'>;
   readonly folder: string;
   readonly shard: number;
   /** The engine's copies, for step 3 and invariant 3. */
@@ -115,7 +115,8 @@ export class SideloadedRuns {
 
   /** Returns the whole data of a stored record. If its file is damaged or missing, the result is marked. @throws DISK_FULL */
   async load(record: WalRecord): Promise<Uint8Array> {
-    const { disk, log, timers } = this.#deps.env;
+    const { disk, log } = this.#deps.env;
+    const slice = TimeSlice.urgent(this.#deps.env);
     const { index, payload } = record;
     const { start } = ingestedFileOf(payload)!;
     const path = this.#path(record);
@@ -125,7 +126,7 @@ export class SideloadedRuns {
       path,
       summary,
       candidates: this.#deps.copies?.leftovers() ?? [],
-      pause: () => timers.yield(),
+      pause: () => slice.pause(),
     });
     if (wasReplaced) log.write('warn', 'the run file of a log entry was mended', { path });
     if (!isIntact) log.write('warn', 'the run file of a log entry is damaged or missing', { path });

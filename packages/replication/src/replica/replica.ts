@@ -200,6 +200,7 @@ export class RaftReplica implements Replica {
     this.#loop.step((core) => void core.campaign());
     while (!this.#context.state.isLeading) {
       this.#mustRun();
+      // oxlint-disable-next-line no-restricted-properties
       await env.timers.yield();
     }
   }

@@ -7,6 +7,7 @@ import {
   type Disk,
   type DiskFile,
   type Env,
+  TimeSlice,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { SentRun, StateMachine } from '@themisdb/storage';
@@ -42,7 +43,7 @@ export class IncomingSnapshot {
   /** The estimated share that has been downloaded. */
   share = 0;
   readonly #disk: Disk;
-  readonly #timers: Env['timers'];
+  readonly #slice: TimeSlice;
   readonly #machine: Pick<StateMachine, 'keepsFile'> | undefined;
   readonly #shard: number;
   readonly #id: string | undefined;
@@ -53,11 +54,11 @@ export class IncomingSnapshot {
   #after: Uint8Array | undefined;
 
   constructor(
-    env: Pick<Env, 'disk' | 'timers'>,
+    env: Pick<Env, 'disk' | 'clock' | 'timers'>,
     place: { readonly shard: number; readonly id: string | undefined },
     machine?: Pick<StateMachine, 'keepsFile'>,
   ) {
-    this.#timers = env.timers;
+    this.#slice = TimeSlice.urgent(env);
     this.#machine = machine;
     this.#disk = env.disk;
     this.#shard = place.shard;
@@ -94,7 +95,7 @@ export class IncomingSnapshot {
       const request = { shard: this.#shard, id, after: this.#after };
       let synced = this.#position;
       for await (const bytes of transport.fetchSnapshot(from, request, signal)) {
-        const chunk = await verifiedChunk(bytes, () => this.#timers.yield());
+        const chunk = await verifiedChunk(bytes, () => this.#slice.pause());
         const isEnd = this.#check(chunk);
         await this.#write(
           file,
@@ -175,7 +176,7 @@ export class IncomingSnapshot {
  * Writes a small, locally built snapshot for `finishInstall`. Resolves with its path once it is durable.
  */
 export async function writeSnapshotFile(
-  env: Pick<Env, 'disk' | 'timers'>,
+  env: Pick<Env, 'disk' | 'clock' | 'timers'>,
   shard: number,
   { head, entries }: { readonly head: SnapshotHead; readonly entries: PackedRun },
 ): Promise<string> {

@@ -20,7 +20,7 @@ const retryMs = 200;
  * 2. The installed state has the index and term that `installing` names.
  */
 export async function finishInstall(deps: {
-  readonly env: Pick<Env, 'disk' | 'log' | 'timers'>;
+  readonly env: Pick<Env, 'clock' | 'disk' | 'log' | 'timers'>;
   readonly log: ReplicaLog;
   readonly machine: StateMachine;
   readonly shard: number;

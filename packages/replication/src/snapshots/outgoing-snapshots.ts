@@ -6,6 +6,7 @@ import {
   prefetch,
   type TimerHandle,
   utf8Encode,
+  TimeSlice,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ConfState, Snapshot } from '@themisdb/raft';
@@ -132,7 +133,7 @@ export class OutgoingSnapshots {
   #pause(bytes: number, tookMs: number, signal: AbortSignal): Promise<void> {
     const { env, bytesPerSecond } = this.#options;
     const pauseMs = (1000 * bytes) / bytesPerSecond - tookMs;
-    return pauseMs > 0 ? env.timers.sleep(pauseMs, signal) : env.timers.yield();
+    return pauseMs > 0 ? env.timers.sleep(pauseMs, signal) : TimeSlice.urgent(env).pause();
   }
 
   /** Throws if the snapshot has been released, for example because the replica closed. */

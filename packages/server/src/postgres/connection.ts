@@ -10,6 +10,7 @@ import {
   awaited,
   perform,
   type Steps,
+  sliceLengthsMs,
 } from '@themisdb/base';
 import { denial, hasExpired, holderOf, type Authorizer, type Principal } from '@themisdb/database';
 import {
@@ -48,7 +49,6 @@ import { ReplicationCommands } from './replication.ts';
 import { flushBytes, type Wire } from './wire.ts';
 import type { Batch, PostgresHost, SqlServices } from './host.ts';
 
-const sliceMs = 5;
 /** Other clients are served between such a Parse or Bind and the next message. */
 const longMessageBytes = 2 ** 20;
 const congestedMs = 20;
@@ -137,11 +137,8 @@ export class Connection implements Batch<SqlServices> {
     this.#wire = wire;
     this.#host = host;
     if (login.isRelayed === true) this.#reportedState = 'none';
-    this.#slice = new TimeSlice(
-      services.env,
-      (yielding) => yielding.then(this.#awaitTurn),
-      sliceMs,
-    );
+    const { scheduler } = services.database.queries;
+    this.#slice = TimeSlice.forCaller(services.env, { scheduler, holder: this.#holder });
     const { routing, ...hooks } = host.sessionHooks(this);
     const session = (this.session = new SqlSession(services.sql, {
       ...login,
@@ -264,7 +261,10 @@ export class Connection implements Batch<SqlServices> {
       try {
         const entering = statementTypes.includes(frame.type) ? this.#takeSlot() : undefined;
         if (entering !== undefined) yield entering;
-        const turn = frame.type === 'S' ? undefined : this.#awaitTurn();
+        const turn =
+          frame.type === 'S'
+            ? undefined
+            : this.services.database.queries.scheduler.admit(this.#holder);
         if (turn !== undefined) yield turn;
         if (wire.isClosed) return;
         const handling = this.#handle(frame);
@@ -301,9 +301,6 @@ export class Connection implements Batch<SqlServices> {
     this.#source = undefined;
     return this.session.work(() => entering);
   }
-
-  readonly #awaitTurn = (): Promise<void> | undefined =>
-    this.services.database.queries.admit(this.#holder);
 
   #handle(frame: Frame): Promise<void> | void {
     this.#source = undefined;
@@ -444,7 +441,7 @@ export class Connection implements Batch<SqlServices> {
   }
 
   get #hasRunLong(): boolean {
-    return this.services.env.clock.monotonicMs() - this.arrivedMs > sliceMs;
+    return this.services.env.clock.monotonicMs() - this.arrivedMs > sliceLengthsMs.caller;
   }
 
   #describe(frame: Frame): void {

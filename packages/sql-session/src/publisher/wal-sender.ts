@@ -1,5 +1,5 @@
 // The commands of a replication connection (PostgreSQL's manual, §55.4).
-import { Cancellation } from '@themisdb/base';
+import { Cancellation, TimeSlice } from '@themisdb/base';
 import {
   decodeStatusUpdate,
   encodeLogical,
@@ -265,12 +265,17 @@ class Stream {
   async #decode(): Promise<never> {
     const { store, env } = this.#sql.access.database;
     const { signal } = this.#end;
+    const slice = TimeSlice.forCaller(env, this.#sql.access);
     for (;;) {
       const hasMore = await this.#decoder.advance();
       this.sentToken = this.#decoder.token;
       await this.#keepAlive(false);
-      await (hasMore ? env.timers.yield() : env.timers.sleep(gatherMs, signal));
-      if (!hasMore) await store.waitForChange(formatTimestamp(this.#decoder.version), signal);
+      if (hasMore) await slice.pause();
+      else {
+        await env.timers.sleep(gatherMs, signal);
+        await store.waitForChange(formatTimestamp(this.#decoder.version), signal);
+        slice.reset();
+      }
     }
   }
 

@@ -55,7 +55,6 @@ export interface Place {
 const depthMax = 300;
 /** At every multiple of this depth, a call continues on a new stack of the runtime. */
 const depthPerStack = 8;
-const sliceMs = 2;
 /** The clock of a simulation stands still during a computation. */
 const sliceStepsMax = 10_000;
 const contextLengthMax = 2000;
@@ -75,8 +74,7 @@ export class CallStack {
   constructor(env: Env, session: HeapConsumer & Pick<CodeSession, 'access'>) {
     this.#session = session;
     this.#env = env;
-    const admit = (): Promise<void> | undefined => session.access.awaitTurn();
-    this.#slice = new TimeSlice(env, (yielding) => yielding.then(admit), sliceMs, true);
+    this.#slice = TimeSlice.forCaller(env, session.access);
   }
 
   nextCursorName(): string {

@@ -2,6 +2,7 @@
 // time series has the points, and an event has the row. For data residency, the leader replaces these by `erasedDetail`, through log
 // commands. Readers then take the key from the history, which has moved with the range. Erased points and events are gone, so they are
 // first left to backups and standbys for some minutes. The work is idempotent, and is simply repeated after a crash.
+import { TimeSlice } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { ringTokenOf, tokenOf, type TokenRange } from '@themisdb/sharding';
 import {
@@ -86,10 +87,11 @@ async function eraseChanges(
       { key, value: isPage ? encodePage(rest) : encodeChanges(timestamp, rest, { version }) },
     ];
   };
+  const slice = TimeSlice.background(env);
   for (const of of [space.change, space.loaded])
     for await (const batch of engine.scan(rangeOf(keys.whole(of)), { batchEntries: 64 })) {
       const entries = batch.flatMap(erased);
-      await (entries.length > 0 ? overwrite(context, entries) : env.timers.yield());
+      await (entries.length > 0 ? overwrite(context, entries) : slice.pause());
     }
   return waitMs;
 }

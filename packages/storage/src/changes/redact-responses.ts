@@ -1,4 +1,4 @@
-import { retentionNowMs, utf8Decode, type Value } from '@themisdb/base';
+import { retentionNowMs, utf8Decode, type Value, TimeSlice } from '@themisdb/base';
 import { CommandWriter } from '../format/command.ts';
 import { idempotencyTag, keyText, rangeOf, space } from '../format/keys.ts';
 import { hasToken } from '../format/owned-ranges.ts';
@@ -24,6 +24,7 @@ export async function redactResponses(
   { untilMs, redact }: Redaction,
   isLeading: boolean,
 ): Promise<number | undefined> {
+  const slice = TimeSlice.background(env);
   let waitMs: number | undefined;
   for await (const batch of engine.scan(rangeOf(keys.whole(space.dedup)))) {
     const nowMs = env.clock.nowMs();
@@ -43,7 +44,7 @@ export async function redactResponses(
       waitMs = Math.min(keptMs, Math.max(waitMs ?? 0, writtenMs + keptMs - nowMs));
       return [];
     });
-    await env.timers.yield();
+    await slice.pause();
     if (due.length === 0) continue;
     const sizeHint = 256 * due.length;
     await pipeline.submit({

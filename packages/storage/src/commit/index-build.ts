@@ -35,7 +35,7 @@ export async function sortPiece(
   { onRows, onFile }: { onRows(rows: number): void; onFile(file: Uint8Array): Promise<void> },
 ): Promise<{ readonly next: bigint | undefined; readonly sketch: Uint8Array }> {
   const { env, engine, keys, limits } = context;
-  const slice = new TimeSlice(env);
+  const slice = TimeSlice.urgent(env);
   const sorter = new EntrySorter(
     context,
     collection,

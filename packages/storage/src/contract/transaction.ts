@@ -1,4 +1,4 @@
-import type { Awaitable, ByteWriter, Lease, Value, ValueObject } from '@themisdb/base';
+import type { Awaitable, ByteWriter, Lease, Value, ValueObject, Turns } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { type TokenRange } from '@themisdb/sharding';
 import type {
@@ -439,8 +439,8 @@ export interface Transaction extends TransactionControl {
    * Wrappers of a transaction omit this method.
    */
   limitRows?(limits: RowLimits): void;
-  /** Names the user whom defaults and checks see as the writer. Wrappers of a transaction omit this method. */
-  writeAs?(writer: Writer, scheduler?: WriterScheduler, sight?: WriterSight): void;
+  /** Names the user whom defaults and checks see as the writer, and in whose turns a long write runs. Wrappers of a transaction omit this method. */
+  writeAs?(writer: Writer, turns?: Turns, sight?: WriterSight): void;
 }
 
 /** A table or another collection, as a transaction has opened it. */
@@ -752,11 +752,6 @@ export interface RowLimits {
   readonly rowBytesMax: number;
   /** Opens a lease to which a read of many keys is charged. */
   leaseMemory(): Lease;
-}
-
-/** Lets the time slices of a long write take turns with the work of other callers. */
-export interface WriterScheduler {
-  awaitTurn(): Promise<void> | undefined;
 }
 
 /** Limits the names that a rule resolves to those that the writer may know. */

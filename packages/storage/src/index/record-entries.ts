@@ -1,4 +1,4 @@
-import { compareBytes, makeObject, type Env, type Value } from '@themisdb/base';
+import { compareBytes, makeObject, type Env, type Value, TimeSlice } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { KvEntry } from '@themisdb/kv';
 import type { Uuid } from '@themisdb/protocol';
@@ -13,7 +13,7 @@ import { EntryEncoder, ownerOfEntry, StoredEntry, type RawEntry } from './entrie
 import { keyRangeOf } from './range.ts';
 
 interface Encoders {
-  readonly env: Pick<Env, 'timers'>;
+  readonly env: Pick<Env, 'clock' | 'timers'>;
   encoderOf(index: IndexInfo): EntryEncoder;
 }
 
@@ -29,7 +29,8 @@ export async function indexEntriesOf(
   for (const index of collection.indexes) {
     const document = index.rowFormat ? decodeBody(index.rowFormat, value, envelopeBytes) : stored;
     const encoder = encoders.encoderOf(index);
-    for (const _ of encoder.precompute?.(document) ?? []) await encoders.env.timers.yield();
+    for (const _ of encoder.precompute?.(document) ?? [])
+      await TimeSlice.urgent(encoders.env).pause();
     for (const entry of encoder.entriesOf(document, ownerOfEntry(key)))
       found.push({ encoder, entry });
   }

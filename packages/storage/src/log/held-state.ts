@@ -1,4 +1,4 @@
-import { concatBytes, Pacer, viewOf } from '@themisdb/base';
+import { concatBytes, viewOf, TimeSlice } from '@themisdb/base';
 import { describeRun, keyAfter, type KvPiece, packRuns, piecesOf } from '@themisdb/kv';
 import type { HeldState, SentRun } from '../contract/command-log.ts';
 import { rangeOf } from '../format/keys.ts';
@@ -18,7 +18,7 @@ export function holdState({ env, views, engine, keys, pipeline, limits }: StoreC
       views.holdAgain(view);
       try {
         const pieces = piecesOf(engine, rangeOf(keys.prefix()), { snapshot: view.snapshot() });
-        yield* runsOf(pieces, after, fileBytes, new Pacer(env));
+        yield* runsOf(pieces, after, fileBytes, TimeSlice.background(env));
       } finally {
         views.release(view);
       }
@@ -32,7 +32,7 @@ async function* runsOf(
   pieces: readonly KvPiece[],
   after: Uint8Array | undefined,
   fileBytes: number,
-  pacer: Pacer,
+  slice: TimeSlice,
 ): AsyncIterable<SentRun> {
   // Sent bytes cannot be compared with the size on disk, which is partly compressed.
   const starts = [0];
@@ -47,10 +47,10 @@ async function* runsOf(
   ) {
     const piece = pieces[number]!;
     const fits = from === undefined && starts[number + 1]! - starts[number]! <= 4 * fileBytes;
-    const stored = fits ? await piece.readFile?.(() => pacer.next()) : undefined;
+    const stored = fits ? await piece.readFile?.(async () => slice.next()) : undefined;
     for await (const run of stored
       ? [stored]
-      : packRuns(pacer.each(piece.blocks(from)), regions, fileBytes)) {
+      : packRuns(slice.each(piece.blocks(from)), regions, fileBytes)) {
       const next = keyAfter(concatBytes(run.region, describeRun(run.file).last));
       const position = concatBytes(new Uint8Array(4), next);
       viewOf(position).setUint32(0, number);

@@ -1,4 +1,4 @@
-import { compareBytes, hasCode, Pacer, retentionNowMs, toHex } from '@themisdb/base';
+import { compareBytes, hasCode, retentionNowMs, toHex, TimeSlice } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import {
   blockOf,
@@ -142,7 +142,7 @@ export class ShardRepair implements RangeRepair {
     const isOwned = splits.disowned.filterFor(view, span.gte) ?? (() => true);
     const writer = new RunWriter(regions.hasFilter(span.gte));
     const sources = this.#piecesOf(view, span).toReversed().map(blocksOf);
-    for await (const block of new Pacer(env).each(liveBlocks(sources))) {
+    for await (const block of TimeSlice.background(env).each(liveBlocks(sources))) {
       const entries = entriesOfBlock(block).filter(isOwned);
       writer.addBlock(blockOf(entries), regions.regionBytes(span.gte));
       if (writer.bytes >= sentFileBytes(limits))

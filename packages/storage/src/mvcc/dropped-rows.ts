@@ -163,7 +163,7 @@ export class DroppedRows {
     const { env, engine, keys, retention } = this.#context;
     let bytesLeft = retention.historyBytesMax?.() ?? Infinity;
     const expired: CatalogEntry[] = [];
-    const slice = new TimeSlice(env);
+    const slice = TimeSlice.urgent(env);
     for (const entry of this.#retained) {
       const { id } = entry.info;
       const ageMs = Math.max(0, retentionNowMs(env.clock) - msOfTimestamp(entry.historyStart));

@@ -1,4 +1,4 @@
-import { crc32c, emptyBytes, equalBytes, Pacer } from '@themisdb/base';
+import { crc32c, emptyBytes, equalBytes, TimeSlice } from '@themisdb/base';
 import {
   checksumOf as nativeChecksum,
   eachOperation,
@@ -97,7 +97,7 @@ export class SplitCopy {
   /** All ring ranges of the source. */
   readonly #owned: readonly TokenRange[];
   readonly #target: Pick<ShardContext, 'keys' | 'statistics'>;
-  readonly #pacer: Pacer;
+  readonly #slice: TimeSlice;
   /** The definitions when the latest round began. */
   #catalog: CatalogView;
   #isOutdated = false;
@@ -127,7 +127,7 @@ export class SplitCopy {
     this.#owned = owned;
     this.#source = source;
     this.#target = target;
-    this.#pacer = new Pacer(source.env);
+    this.#slice = TimeSlice.background(source.env);
     const { keys, views } = source;
     this.#catalog = views.current.catalog;
     // Index entries are ordered by value, so all of them have to be read to find those of the range.
@@ -390,7 +390,7 @@ export class SplitCopy {
     done.bytes += bytes;
     if (done.keys < slice.keys && done.bytes < slice.bytes) return;
     this.#sinceRest = { bytes: 0, keys: 0 };
-    await this.#pacer.next();
+    await this.#slice.next();
   }
 
   #includes(key: Uint8Array, catalog: CatalogView): boolean {

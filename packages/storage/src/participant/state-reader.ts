@@ -1,4 +1,11 @@
-import { andThen, emptyBytes, thresholds, type Awaitable, type Value } from '@themisdb/base';
+import {
+  andThen,
+  emptyBytes,
+  thresholds,
+  type Awaitable,
+  type Value,
+  TimeSlice,
+} from '@themisdb/base';
 import {
   blockOf,
   liveBlocks,
@@ -188,7 +195,7 @@ export class StateReader implements ShardSnapshot {
       for await (const batch of this.scan(range, {})) yield blockOf(batch);
     else if (own.length > 0)
       yield* liveBlocks([[blockOf(own)].values(), scanBlocks(engine, range, options)]);
-    else yield* scanFiles(engine, range, options, () => env.timers.yield());
+    else yield* scanFiles(engine, range, options, () => TimeSlice.urgent(env).pause());
   }
 
   async scanColumns(

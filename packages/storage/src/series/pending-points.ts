@@ -78,7 +78,7 @@ export class PendingPoints {
 
   /** Encodes the blocks ahead of time, outside the commit pipeline. */
   async encode(env: Pick<Env, 'clock' | 'timers'>): Promise<void> {
-    const slice = new TimeSlice(env);
+    const slice = TimeSlice.urgent(env);
     for (const series of this.#series.values()) {
       const blocks: Block[] = [];
       for (const { day, points } of partsByDay(series)) {

@@ -1,4 +1,4 @@
-import type { Env, Value } from '@themisdb/base';
+import { type Env, type Value, TimeSlice } from '@themisdb/base';
 import { failShared } from '@themisdb/base/shared-state';
 import type { IndexKinds } from '../catalog/index-kinds.ts';
 import { PendingEntry, PendingRecord } from '../commit/write-buffer.ts';
@@ -22,7 +22,6 @@ export interface FilteredWatch extends FilteredReads, WatchedReads {
 /** A watch with more untested writes counts as changed. This bounds the memory and the delay. */
 const untestedWritesMax = 256;
 const keysMax = 4000;
-const sliceMs = 5;
 
 /**
  * Tests the old and the new row of each write against the filters of the reads into which it falls. The tests run in
@@ -97,15 +96,12 @@ export class FilteredWatches {
   }
 
   async #testInSlices(): Promise<void> {
-    const { clock, timers } = this.#env;
     this.#isTesting = true;
-    let sliceEndMs = clock.monotonicMs() + sliceMs;
+    const slice = TimeSlice.urgent(this.#env);
     for (const [watch, records] of this.#untested) {
       this.#untested.delete(watch);
       if (this.#mayPass(watch, records)) watch.onChange();
-      if (clock.monotonicMs() < sliceEndMs) continue;
-      await timers.yield();
-      sliceEndMs = clock.monotonicMs() + sliceMs;
+      if (slice.isOver) await slice.pause();
     }
     this.#isTesting = false;
   }

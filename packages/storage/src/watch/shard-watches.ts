@@ -105,7 +105,7 @@ export class ShardWatches {
 
   /** See `CommandObserver`. */
   applied(commands: readonly { readonly built: BuiltCommand }[]): void {
-    if (this.#unmatched.length === 0) void this.#shard.env.timers.yield().then(this.#match);
+    if (this.#unmatched.length === 0) this.#shard.env.timers.defer(this.#match);
     for (const { built } of commands) this.#unmatched.push(built);
   }
 

@@ -182,7 +182,7 @@ export class IndexBuilder {
   async #place(collection: CollectionInfo, index: IndexInfo, report: () => void): Promise<void> {
     const { context, catalog, fenceWriters } = this.#deps;
     const part = { space: space.placed, owner: index.id };
-    const slice = new TimeSlice(context.env, (yielding) => yielding.then(report));
+    const slice = TimeSlice.urgent(context.env, (turn) => turn.then(report));
     const sorter = new Sorter(context.env, slice);
     const layer = await StagedLayer.open(this.#staging, collection.id, collection.home);
     try {

@@ -426,14 +426,16 @@ export class RequestContext implements Caller, ClientRequest {
     return andThen(receiving, (body) => (this.#received = body));
   }
 
-  /** See `QueryEngine.admit`. */
+  /** See `Scheduler.admit`. */
   awaitTurn(): Promise<void> | undefined {
-    return this.services.database.queries.admit(holderOf(this.principal));
+    return this.services.database.queries.scheduler.admit(holderOf(this.principal));
   }
 
   /** Begins time slices that take turns. Unlike those of the session, they outlast the deadline, as a response may. */
   timeSlice(): TimeSlice {
-    return new TimeSlice(this.services.env, (yielding) => yielding.then(() => this.awaitTurn()));
+    const { env, database } = this.services;
+    const { scheduler } = database.queries;
+    return TimeSlice.forCaller(env, { scheduler, holder: holderOf(this.principal) });
   }
 
   /** See `QueryEngine.preparse`. */

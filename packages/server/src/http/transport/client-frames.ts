@@ -119,6 +119,7 @@ export class ClientFrames {
       const over = (): void => {
         transport.release();
         if (this.#isClosing || transport.sendsAway)
+          // oxlint-disable-next-line no-restricted-properties
           boundary.adopt(env.timers.yield().then(() => this.#closeIfIdle(channel)));
       };
       intake.admit((hasWaited) => {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { FrameIntake, requestsPerTurn } from './frame-intake.ts';
 
-test('a burst is spread over several event loop iterations, and a later request does not overtake it', async () => {
+test('a burst is spread over several event loop iterations, and a later request does not overtake it', () => {
   const turns: (() => void)[] = [];
-  const intake = new FrameIntake({ yield: () => new Promise((resolve) => turns.push(resolve)) });
+  const intake = new FrameIntake({ defer: (run) => void turns.push(run) });
   const begun: number[] = [];
   const admitted: number[] = [];
   const admit = (): void => {
@@ -16,13 +16,12 @@ test('a burst is spread over several event loop iterations, and a later request 
     admit();
     expect(begun).toHaveLength(turn * requestsPerTurn);
     turns.shift()!();
-    await Promise.resolve();
   }
   expect(begun).toEqual(admitted);
 });
 
 test('bursts below the limit are not divided', async () => {
-  const intake = new FrameIntake({ yield: () => Promise.resolve() });
+  const intake = new FrameIntake({ defer: (run) => queueMicrotask(run) });
   for (let turn = 0; turn < 5; turn++) {
     let begun = 0;
     for (let i = 0; i < requestsPerTurn - 1; i++) intake.admit(() => begun++);

@@ -8,7 +8,7 @@ export const requestsPerTurn = 24;
  * Client, server and disk would then take turns being idle instead of working in parallel.
  */
 export class FrameIntake {
-  readonly #timers: Pick<Timers, 'yield'>;
+  readonly #timers: Pick<Timers, 'defer'>;
   readonly #waiting: (() => void)[] = [];
   #begun = 0;
   /**
@@ -18,13 +18,13 @@ export class FrameIntake {
    */
   #scheduleAt = 1;
 
-  constructor(timers: Pick<Timers, 'yield'>) {
+  constructor(timers: Pick<Timers, 'defer'>) {
     this.#timers = timers;
   }
 
   admit(begin: (hasWaited: boolean) => void): void {
     if (this.#begun === requestsPerTurn) return void this.#waiting.push(() => begin(true));
-    if (++this.#begun === this.#scheduleAt) void this.#timers.yield().then(this.#nextTurn);
+    if (++this.#begun === this.#scheduleAt) this.#timers.defer(this.#nextTurn);
     begin(false);
   }
 

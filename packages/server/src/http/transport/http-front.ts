@@ -228,9 +228,11 @@ export class HttpFront {
     let accepted = 0;
     this.#server.on('connection', () => accepted++);
     // The rest of the current turn may not poll the listener.
+    // oxlint-disable-next-line no-restricted-properties
     await timers.yield();
     for (let isEmpty = false; !isEmpty && clock.monotonicMs() < endMs;) {
       const [before, startMs] = [accepted, clock.monotonicMs()];
+      // oxlint-disable-next-line no-restricted-properties
       await timers.yield();
       isEmpty = accepted === before && clock.monotonicMs() - startMs < shortTurnMs;
     }

@@ -1,4 +1,4 @@
-import { MemoryBudget, type Disk, type Env, type TimerHandle } from '@themisdb/base';
+import { MemoryBudget, type Disk, type Env, type TimerHandle, TimeSlice } from '@themisdb/base';
 import type { ClusterClock, OwnerLink } from '@themisdb/cluster';
 import { Coordinator } from '@themisdb/coordinator';
 import { DocumentCipher } from '@themisdb/database';
@@ -71,7 +71,7 @@ export async function openMirrorData(
       readCache: {
         bytesMax: rangeCacheBytesOf(memory),
         regionPrefixBytes: ownedPrefixBytes,
-        pause: () => env.timers.yield(),
+        pause: () => TimeSlice.urgent(env).pause(),
       },
     },
   );

@@ -89,6 +89,7 @@ export class DiskHealth {
 
   #schedule(): void {
     const { timers } = this.#deps.env;
+    // oxlint-disable-next-line no-restricted-properties
     this.#timer = timers.after(checkMs, () => void timers.yield().then(() => this.#check()));
   }
 

@@ -1,4 +1,4 @@
-import type { QueryIdentity } from '@themisdb/query';
+import type { QueryIdentity } from '@themisdb/base';
 
 const textUnitsShown = 200;
 /**

@@ -1,8 +1,8 @@
 import { writeSync } from 'node:fs';
 import { Session } from 'node:inspector';
 import { workerData } from 'node:worker_threads';
+import type { QueryIdentity } from '@themisdb/base';
 import { hideLiterals } from '@themisdb/aql';
-import type { QueryIdentity } from '@themisdb/query';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { makeJsonLog } from '../../env/node-log.ts';
 import { Pulse } from './pulse.ts';

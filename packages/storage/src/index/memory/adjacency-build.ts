@@ -1,4 +1,4 @@
-import { compareBytes, type Env } from '@themisdb/base';
+import { compareBytes, type Env, TimeSlice } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import { closingError } from '../../contract/errors.ts';
 import type { Counters } from '../../format/counters.ts';
@@ -72,19 +72,20 @@ export class AdjacencyBuild {
   ): Promise<void> {
     const view = views.current;
     const range = rangeOf(keys.owned(space.record, this.source.collection.id));
+    const slice = TimeSlice.urgent(env);
     view.hold();
     try {
       for await (const batch of engine.scan(range, { snapshot: view.snapshot() })) {
         if (this.isStopped) throw closingError();
         for (const { key, value } of batch) this.lists.load(key, value, this.#supersededAt(key));
         onGrown();
-        await env.timers.yield();
+        await slice.pause();
       }
     } finally {
       view.release();
     }
     for (const _ of this.lists.finishLoad()) {
-      await env.timers.yield();
+      await slice.pause();
       if (this.isStopped) throw closingError();
     }
     this.isLoaded = true;

@@ -13,7 +13,7 @@
 // Invariants:
 // 1. The value of a slot is either unknown, or that of its version of the record.
 // 2. A column's name stands for the same attribute in every definition of the collection.
-import { type Awaitable, isThemisError, type Env, type Reads } from '@themisdb/base';
+import { type Awaitable, isThemisError, type Env, type Reads, TimeSlice } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { KvSnapshot } from '@themisdb/kv';
 import type { IndexOwner } from '../../contract/index-owner.ts';
@@ -161,7 +161,7 @@ export class IndexColumns {
         inputOf[newSlots[slot]!] = i;
         oldSlots[newSlots[slot]!] = slot;
       }
-      await this.#deps.env.timers.yield();
+      await this.#pause();
     }
     for (const name of this.#currentNames())
       await this.#carry(name, segment, (slot) => inputs[inputOf[slot]!]!, oldSlots).catch(
@@ -194,7 +194,7 @@ export class IndexColumns {
         column.set(slot, old.valueAt(oldSlot));
       }
       await this.#index.store.writeColumnPage(segment, name, page, column.encode());
-      await this.#deps.env.timers.yield();
+      await this.#pause();
     }
   }
 
@@ -213,6 +213,11 @@ export class IndexColumns {
     return (await this.#fill(segment, [column], column.first, column.end)) ? column : undefined;
   }
 
+  /** Merges wait for this work, and searches are slow without its columns. */
+  #pause(): Promise<void> {
+    return TimeSlice.urgent(this.#deps.env).pause();
+  }
+
   #startLoad(segment: Segment, name: string): void {
     if (!this.#isCurrent(name)) return;
     const loading = this.#loading.get(segment) ?? new Set();
@@ -224,6 +229,7 @@ export class IndexColumns {
       segment.columns.set(name, this.#newColumn(name, 0, segment.count, this.#deps.canSpare));
     this.#inBackground(async () => {
       // This lets the search name its other columns, which then share the reading of the records.
+      // oxlint-disable-next-line no-restricted-properties
       if (loading.size > 0) await this.#deps.env.timers.yield();
       const names = [...loading];
       if (names.length === 0) return;
@@ -279,7 +285,7 @@ export class IndexColumns {
     end: number,
   ): Promise<boolean> {
     const index = this.#index;
-    const { env, views } = this.#deps;
+    const { views } = this.#deps;
     index.store.mustBeCurrent();
     if (!index.isLoaded) return false;
     const collection = this.#collection;
@@ -300,7 +306,7 @@ export class IndexColumns {
           const record = new CommittedRecord(collection, key, value);
           for (const column of columns) column.put(slots[i]!, record);
         }
-        await env.timers.yield();
+        await this.#pause();
       }
       return true;
     } finally {

@@ -1,4 +1,4 @@
-import { hasCode, utf8Decode, utf8Encode, type Env, type Reads } from '@themisdb/base';
+import { hasCode, utf8Decode, utf8Encode, type Env, type Reads, TimeSlice } from '@themisdb/base';
 import type { KvEngine, KvOperation, KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { IndexInfo } from '@themisdb/catalog';
@@ -97,13 +97,14 @@ export class SegmentStore {
     if (this.#stoppedBy !== undefined) throw this.#stoppedBy;
   }
 
-  /** Runs a computation in the background, yielding to the event loop whenever it pauses. */
+  /** Runs a computation outside of a query. It does not rest, because writes wait for memory that a seal frees. */
   async run<T>(steps: Reads<T>): Promise<T> {
+    const slice = TimeSlice.urgent(this.#deps.env);
     for (;;) {
       this.mustBeCurrent();
       const next = steps.next();
       if (next.done === true) return next.value;
-      await (next.value ?? this.#deps.env.timers.yield());
+      await (next.value ?? slice.pause());
     }
   }
 

@@ -37,6 +37,7 @@ import {
   pooledBytes,
   Serial,
   type TimerHandle,
+  TimeSlice,
 } from '@themisdb/base';
 import { scanBatchBytes, type KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
@@ -587,8 +588,9 @@ export class SegmentedIndex {
   async #catchUp({ index: loaded }: MemorySegment): Promise<void> {
     const { env, collection, index } = this.#deps;
     const { waitingMax = waitingMaxDefault } = loaded;
+    const slice = TimeSlice.urgent(env);
     do {
-      await env.timers.yield();
+      await slice.pause();
       this.store.mustBeCurrent();
     } while ((loaded.waiting ?? 0) > waitingMax && loaded.work?.() === true);
     this.#deps.onResized();
@@ -727,7 +729,8 @@ export class SegmentedIndex {
   async #workLoop(): Promise<void> {
     const { env, node } = this.#deps;
     const { signal } = this.#stopping;
-    do await (node.replays.isEmpty ? env.timers.yield() : node.replays.drained(signal));
+    const slice = TimeSlice.urgent(env);
+    do await (node.replays.isEmpty ? slice.pause() : node.replays.drained(signal));
     while (
       !this.store.isStopped &&
       this.#sealing === undefined &&

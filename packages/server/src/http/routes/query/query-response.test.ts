@@ -13,7 +13,7 @@ function hurriedRequest(): Requester & { yields: number } {
   const timers = { yield: () => Promise.resolve(void hurried.yields++) };
   const hurried = {
     yields: 0,
-    timeSlice: () => new TimeSlice({ clock, timers } as never),
+    timeSlice: () => TimeSlice.urgent({ clock, timers } as never),
     memory: new Quota(2 ** 30).lease(),
     tryReserveResponse: () => true,
     transactionId: undefined,

@@ -1,4 +1,4 @@
-import type { Env } from './env.ts';
+import type { Env } from '../env.ts';
 
 /** A request that takes less time counts as short. Long ones do not rest for each other, which would only idle the node. */
 export const shortRequestMs = 50;
@@ -13,7 +13,7 @@ const countedMsMax = 10;
  * Makes the long work of one client give way to the others. While the node answers short requests, the work rests as
  * long as it has run. Only requests that end during its pauses count, so work that runs alone never rests.
  */
-export class LongWork {
+export class GivingWay {
   readonly #env: Pick<Env, 'clock' | 'foreground'>;
   #ranMs = 0;
   /** The count of short requests when a slice last began or ended. */

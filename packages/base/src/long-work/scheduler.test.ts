@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { QueryScheduler } from './query-scheduler.ts';
+import { Scheduler } from './scheduler.ts';
 
 /** An event loop in which only the submitted pieces of work take time. */
 class Loop {
@@ -8,16 +8,13 @@ class Loop {
   #deferred: (() => void)[] = [];
   /** They fire once nothing else is left to do. */
   readonly #timers: (() => void)[] = [];
-  readonly #scheduler = new QueryScheduler(
-    {
-      yield: () => new Promise((resolve) => void this.#deferred.push(resolve)),
-      sleep: () => Promise.resolve(),
-      after: (_, run) => (this.#timers.push(run), { cancel: () => undefined }),
-      defer: (run) => void this.#deferred.push(run),
-      turnMs: () => this.#turnMs,
-    },
-    undefined,
-  );
+  readonly #scheduler = new Scheduler({
+    yield: () => new Promise((resolve) => void this.#deferred.push(resolve)),
+    sleep: () => Promise.resolve(),
+    after: (_, run) => (this.#timers.push(run), { cancel: () => undefined }),
+    defer: (run) => void this.#deferred.push(run),
+    turnMs: () => this.#turnMs,
+  });
 
   /** Names with a capital letter are those of people. */
   submit(name: string, costMs: number, count = 1, way: 'admit' | 'next' = 'admit'): void {

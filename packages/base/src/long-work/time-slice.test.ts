@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Timers } from './env.ts';
-import { Pacer } from './pacer.ts';
+import type { Timers } from '../env.ts';
+import { TimeSlice } from './time-slice.ts';
 
 test.each([
   { requestsPerMs: 0, tookMs: 1000 },
@@ -8,7 +8,7 @@ test.each([
   { requestsPerMs: 1, tookMs: 5000 },
   { requestsPerMs: 100, tookMs: 5000 },
 ])(
-  'a second of work takes $tookMs ms at $requestsPerMs requests per ms',
+  'a second of background work takes $tookMs ms at $requestsPerMs requests per ms',
   async ({ requestsPerMs, tookMs }) => {
     const foreground = { events: 0, shortRequests: 0 };
     let [nowMs, pauses] = [0, 0];
@@ -18,14 +18,14 @@ test.each([
       pauses++;
       return Promise.resolve(pass(ms));
     };
-    const pacer = new Pacer({
+    const slice = TimeSlice.background({
       foreground,
       clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
       timers: { sleep, yield: sleep } as Timers,
     });
     for (let step = 0; step < 1000; step++) {
       pass(1);
-      await pacer.next();
+      await slice.next();
     }
     expect([nowMs, pauses]).toEqual([tookMs, 500]);
   },

@@ -1,6 +1,18 @@
-import { failShared } from '@themisdb/base/shared-state';
-import type { Holder, Timers } from '@themisdb/base';
-import type { QueryEngineOptions, QueryIdentity } from '../contract/query-engine.ts';
+// oxlint-disable no-restricted-properties -- This file implements the pauses.
+import type { Timers } from '../env.ts';
+import type { Holder } from '../quota.ts';
+import { failShared } from '../shared-state.ts';
+
+/** Identifies a query. All time slices of a query share the same object. */
+export interface QueryIdentity {
+  /** Same as `RunningQuery.id`. */
+  readonly id: string;
+  readonly namespace: string;
+  readonly text: string;
+}
+
+/** Is told the query that begins to hold the event loop, or undefined when it stops. */
+type SliceObserver = (query: QueryIdentity | undefined) => void;
 
 type SchedulerTimers = Pick<Timers, 'yield' | 'sleep' | 'after' | 'defer' | 'turnMs'>;
 
@@ -28,9 +40,9 @@ const penaltyMsMax = 500;
  * 5. Operators do their first work several promises after they were admitted. Queries that arrive together would all be admitted
  *    before any of them has taken time, so only a few start at once (`admitOperators`).
  */
-export class QueryScheduler {
+export class Scheduler {
   readonly #timers: SchedulerTimers;
-  readonly #onTimeSlice: QueryEngineOptions['onTimeSlice'];
+  readonly #onTimeSlice: SliceObserver | undefined;
   /** The pieces that wait in `admit`. */
   readonly #ready = new CallerQueues();
   /** The pieces of the people who pause. */
@@ -48,7 +60,7 @@ export class QueryScheduler {
   #restMs = 0;
   #running: QueryIdentity | undefined;
 
-  constructor(timers: SchedulerTimers, onTimeSlice: QueryEngineOptions['onTimeSlice']) {
+  constructor(timers: SchedulerTimers, onTimeSlice?: SliceObserver) {
     this.#timers = timers;
     this.#onTimeSlice = onTimeSlice;
   }
@@ -70,7 +82,7 @@ export class QueryScheduler {
   /**
    * Ends the current time slice, and resolves when the caller's next one begins.
    *
-   * @param restMs See `LongWork`. All waiting queries rest, because otherwise one would use the rest of another.
+   * @param restMs See `GivingWay`. All waiting queries rest, because otherwise one would use the rest of another.
    */
   next(holder: Holder | undefined, restMs = 0): Promise<void> {
     this.end();
@@ -95,7 +107,7 @@ export class QueryScheduler {
     this.#isDispatching = false;
   }
 
-  /** See `QueryEngine.admit`. */
+  /** Call this right before a piece of work that cannot pause. If the event loop is overdue, it returns a promise for the caller's turn. */
   admit(holder: Holder | undefined): Promise<void> | undefined {
     const name = nameOf(holder);
     const isPerson = holder?.person !== undefined;

@@ -44,6 +44,7 @@ export { InFlightList } from './in-flight-list.ts';
 export { preciseNowMs } from './precise-time.ts';
 export { prefetch } from './prefetch.ts';
 export { shortestFloat4, tryParseFloat4s } from './float4.ts';
+export * from './long-work/account.ts';
 export * from './long-work/steps.ts';
 export { shortRequestMs } from './long-work/giving-way.ts';
 export { Scheduler, type QueryIdentity } from './long-work/scheduler.ts';

@@ -3,7 +3,7 @@ import { Quota, type Holder, type Lease } from './quota.ts';
 
 function takeAll(quota: Quota, holder?: Holder): Lease[] {
   const leases: Lease[] = [];
-  for (let next = quota.lease(holder); next.tryAdd(1); next = quota.lease(holder))
+  for (let next = quota.lease(holder); next.tryCharge(1); next = quota.lease(holder))
     leases.push(next);
   return leases;
 }
@@ -23,7 +23,7 @@ test('without holders every slot can be taken, but no lease takes everything', (
   expect(takeAll(new Quota(7))).toHaveLength(7);
   const memory = new Quota(1000, 0.75);
   const large = memory.lease();
-  expect([large.tryAdd(751), large.tryAdd(750), memory.leaseMax]).toEqual([false, true, 750]);
-  expect(memory.lease().tryAdd(100)).toBe(true);
+  expect([large.tryCharge(751), large.tryCharge(750), memory.leaseMax]).toEqual([false, true, 750]);
+  expect(memory.lease().tryCharge(100)).toBe(true);
   expect(large.isOverdrawn).toBe(true);
 });

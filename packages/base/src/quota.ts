@@ -21,20 +21,21 @@ export interface Holder {
  * @example
  * const slots = new Quota(1000);
  * const lease = slots.lease({ user: 'anna', credential: keyId });
- * if (!lease.tryAdd(1)) throw tooMany();
+ * if (!lease.tryCharge(1)) throw tooMany();
  * lease.close();
  */
 export class Quota {
   readonly max: number;
   /** The most that one lease can hold, even if it is the only one. */
   readonly leaseMax: number;
-  readonly #ledger: Ledger;
+  /** Only leases may use it. */
+  readonly ledger: Ledger;
 
   /** @param share The fraction of `max` that one credential may hold, between 0 and 1 exclusive. */
   constructor(max: number, share = 0.5) {
     this.max = max;
     this.leaseMax = Math.floor(max * share);
-    this.#ledger = {
+    this.ledger = {
       free: max,
       ratio: share / (1 - share),
       users: new Tally(),
@@ -43,12 +44,12 @@ export class Quota {
   }
 
   get used(): number {
-    return this.max - this.#ledger.free;
+    return this.max - this.ledger.free;
   }
 
   /** Returns an empty lease. Without a holder, the per-credential and per-user limits do not apply. */
   lease(holder?: Holder): Lease {
-    return new Lease(this, this.#ledger, holder);
+    return new Lease(this, holder);
   }
 }
 
@@ -60,7 +61,7 @@ interface Ledger {
   readonly credentials: Tally;
 }
 
-/** The amount of a quota that one request, query, transaction or connection holds. */
+/** The amount of a quota that one consumer holds. Working memory is held by an `Account`. */
 export class Lease {
   readonly quota: Quota;
   readonly #ledger: Ledger;
@@ -69,10 +70,9 @@ export class Lease {
   #peak = 0;
   #isClosed = false;
 
-  /** Use `Quota.lease`. */
-  constructor(quota: Quota, ledger: Ledger, holder: Holder | undefined) {
+  constructor(quota: Quota, holder: Holder | undefined) {
     this.quota = quota;
-    this.#ledger = ledger;
+    this.#ledger = quota.ledger;
     this.#holder = holder;
   }
 
@@ -110,12 +110,11 @@ export class Lease {
     );
   }
 
-  /**
-   * Whether this lease accounts for most of the quota's current use. If so, little would be gained by
-   * waiting for other leases to be released.
-   */
-  get isDominant(): boolean {
-    return this.quota.used - this.#used < this.#used / 8;
+  /** Whether waiting for other leases could help a consumer that holds `held` in all, and wants `more` on this lease. */
+  mayFitLater(more: number, held: number = this.#used): boolean {
+    const { used, leaseMax } = this.quota;
+    // If the consumer holds nearly all that is in use, little would be gained.
+    return this.#used + more <= leaseMax && used - held >= held / 8;
   }
 
   /** Adds an amount without checking it. A negative amount is released. A closed lease ignores the call. */
@@ -130,7 +129,7 @@ export class Lease {
   }
 
   /** Adds an amount if it fits. */
-  tryAdd(amount: number): boolean {
+  tryCharge(amount: number): boolean {
     this.add(amount);
     if (!this.isOverdrawn) return true;
     this.add(-amount);

@@ -1,13 +1,12 @@
 import { replaceText } from '@themisdb/base';
 import {
-  holderOf,
   joinedBatches,
   rowTexts,
   type LiveSource,
   type Session,
   type Written,
 } from '@themisdb/database';
-import { jsonPiecesOfItems, memoryExhausted, stringifyJson } from '@themisdb/protocol';
+import { jsonPiecesOfItems, stringifyJson, accountKinds } from '@themisdb/protocol';
 import { formatTimestamp } from '@themisdb/storage';
 import type { GraphqlEngine, GraphqlRequest, Root } from './engine.ts';
 import { withoutLiterals } from './document.ts';
@@ -45,7 +44,7 @@ export function subscriptionSource(engine: GraphqlEngine, request: GraphqlReques
 }
 
 async function respond(session: Session, roots: readonly Root[]): Promise<string> {
-  const memory = session.database.queries.memory.lease(holderOf(session.caller.principal));
+  const memory = session.openAccount(accountKinds.result);
   const slice = session.timeSlice();
   const members: string[] = [];
   try {
@@ -54,7 +53,7 @@ async function respond(session: Session, roots: readonly Root[]): Promise<string
       for await (const group of piecesOfRoot(session, root))
         for (const piece of group) {
           // The text exists twice: in pieces, and as the response.
-          if (!memory.tryAdd(2 * piece.length)) throw memoryExhausted(memory);
+          memory.charge(2 * piece.length);
           pieces.push(piece);
           if (slice.isOver) await slice.next();
         }

@@ -33,7 +33,12 @@ export * from './retry-reasons.ts';
 export * from './urn.ts';
 export * from './uuid.ts';
 export { version } from './version.ts';
-export { asBodyTooLarge, asStringTooLong, chargeBody, memoryExhausted } from './memory-errors.ts';
+export {
+  accountKinds,
+  asStringTooLong,
+  memoryRefusal,
+  transactionTooLarge,
+} from './memory-errors.ts';
 export * from './columns.ts';
 export { isOnePiece, jsonPieces, jsonPiecesOfItems } from './json-pieces.ts';
 export { jsonUnitsLeft } from './json-size.ts';

@@ -1,11 +1,11 @@
-import { Quota } from '@themisdb/base';
+import { Quota, Account } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { parseJson, parseJsonInSteps } from './json.ts';
-import { asBodyTooLarge, chargeBody, memoryExhausted } from './memory-errors.ts';
+import { accountKinds } from './memory-errors.ts';
 
 function parseWithin(quota: Quota, text: string): unknown {
-  const memory = quota.lease();
-  const steps = parseJsonInSteps(text, undefined, (bytes) => chargeBody(memory, bytes));
+  const memory = new Account(quota, accountKinds.body, undefined);
+  const steps = parseJsonInSteps(text, undefined, (bytes) => memory.charge(bytes));
   for (let next = steps.next(); ; next = steps.next()) if (next.done === true) return next.value;
 }
 
@@ -32,15 +32,36 @@ test.each([4095, 4096, 10_000])('a string of %i escapes reads back', (count) => 
   expect(parseJson(JSON.stringify(text))).toBe(text);
 });
 
-test('work that lacks memory only because of its own request body is not retried', () => {
-  const quota = new Quota(1000, 0.75);
-  const [body, work, other] = [quota.lease(), quota.lease(), quota.lease()];
-  body.add(600);
-  const alone = memoryExhausted(work);
-  other.add(200);
-  const crowded = memoryExhausted(work);
-  other.close();
-  expect(asBodyTooLarge(alone, body)).toMatchObject({ code: 'BODY_TOO_LARGE' });
-  expect(asBodyTooLarge(crowded, body)).toBeUndefined();
-  expect(asBodyTooLarge(memoryExhausted(body), body)).toBeUndefined();
+function request(): Record<'body' | 'transaction' | 'statement' | 'other', Account> {
+  const [quota, holder] = [new Quota(10e6, 0.75), { user: 'a', credential: 'a' }];
+  const body = new Account(quota, accountKinds.body, holder);
+  return {
+    body,
+    transaction: new Account(quota, accountKinds.transaction, holder, body),
+    statement: new Account(quota, accountKinds.statement, holder, body),
+    other: new Account(quota, accountKinds.statement, holder),
+  };
+}
+
+test.each([
+  ['body', 'BODY_TOO_LARGE'],
+  ['transaction', 'TRANSACTION_TOO_LARGE'],
+  ['statement', 'QUERY_MEMORY'],
+  ['other', 'TOO_MANY_REQUESTS'],
+] as const)('a statement that lacks the memory which the %s holds gets %s', (largest, code) => {
+  const accounts = request();
+  accounts[largest].charge(6e6);
+  const { used } = accounts.statement;
+  expect(() => accounts.statement.charge(2e6)).toThrow(expect.objectContaining({ code }));
+  expect(accounts.statement.used).toBe(used);
+});
+
+test('a refusal names the account that is the largest now', () => {
+  const { body, transaction, statement, other } = request();
+  body.charge(4e6);
+  transaction.charge(3e6);
+  body.close();
+  other.charge(4e6);
+  expect(() => statement.charge(1e6)).toThrow('needs most for its transaction');
+  expect(statement.totalBytes).toBe(3e6);
 });

@@ -524,6 +524,7 @@ class Engine implements QueryEngine {
       name: { id, namespace: request.namespace, text: request.text },
       pool: this.memory,
       spill: this.spill,
+      owner: request.owner,
       holder: request.holder,
       memoryLimit: Math.min(
         positiveOr(options.memoryLimit, 'memoryLimit', Infinity),

@@ -7,6 +7,7 @@ import {
   type Quota,
   type QueryIdentity,
   type Scheduler,
+  type AccountOwner,
 } from '@themisdb/base';
 import type { Store, Transaction } from '@themisdb/storage';
 import type { Statistics } from '@themisdb/planner';
@@ -25,6 +26,7 @@ export interface QuerySettings {
   readonly pool: Quota;
   readonly spill: SpillFolder | undefined;
   readonly holder: Holder | undefined;
+  readonly owner: AccountOwner | undefined;
   readonly memoryLimit: number;
   readonly maxRuntimeMs: number;
   /** The server's limit starts again with each batch that a reading query delivers. A caller's own limit does not. */

@@ -3,12 +3,12 @@ import {
   perform,
   Prng,
   type Awaitable,
-  type Lease,
   type Random,
   type Task,
+  type Account,
 } from '@themisdb/base';
 import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
-import { memoryExhausted, systemNamespace, themisError } from '@themisdb/protocol';
+import { systemNamespace, themisError } from '@themisdb/protocol';
 import type { RowLimits } from '@themisdb/storage';
 import type { KeyReader } from '../read/distributed-view.ts';
 
@@ -31,7 +31,7 @@ export class RowGuard {
   readonly #limits: RowLimits;
   readonly #random: Random;
   /** The charge for the last read in parts, whose rows are presumably in use until the next one. */
-  #held: Lease | undefined;
+  #held: Account | undefined;
   #isClosed = false;
 
   constructor(limits: RowLimits, random: Random) {
@@ -65,7 +65,7 @@ export class RowGuard {
     this.#held?.close();
     const values: Values = keys.map(() => undefined);
     const unread = new Prng(this.#random.u32()).shuffle([...keys.keys()]);
-    let memory: Lease | undefined;
+    let memory: Account | undefined;
     let readBytes = 0;
     let largestBytes = 1;
     try {
@@ -79,8 +79,7 @@ export class RowGuard {
         }
         if (readBytes >= chargedBytesMin) {
           memory ??= this.#limits.leaseMemory();
-          const moreBytes = readBytes - memory.used;
-          if (moreBytes > 0 && !memory.tryAdd(moreBytes)) throw refusal(memory, moreBytes);
+          memory.resize(readBytes);
         }
         count = Math.min(4 * count, partKeysMax, Math.ceil(partBytes / largestBytes));
       }
@@ -99,13 +98,4 @@ export class RowGuard {
     this.#isClosed = true;
     this.#held?.close();
   }
-}
-
-function refusal(memory: Lease, moreBytes: number): Error {
-  const max = memory.quota.leaseMax;
-  if (memory.used + moreBytes <= max && !memory.isDominant) return memoryExhausted(memory);
-  return themisError('QUERY_MEMORY', {
-    message: `the rows that are fetched together take more than ${memory.used} bytes of memory; ask for fewer at a time, or raise the setting memoryBytes`,
-    details: { limit: 'memory', max },
-  });
 }

@@ -3,14 +3,14 @@ import {
   retentionNowMs,
   thresholds,
   TimeSlice,
-  type Lease,
   type Awaitable,
   noItems,
   waitUntil,
   type WaitFor,
   type Turns,
+  type Account,
 } from '@themisdb/base';
-import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
+import { themisError, type Uuid, transactionTooLarge } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type {
   Timestamp,
@@ -71,7 +71,7 @@ export class TransactionState {
    */
   preferredToken: bigint | undefined;
   #status: Status = 'open';
-  #memory: Lease | undefined;
+  #memory: Account | undefined;
   #lastPlace: RecordPlace | undefined;
   #lastKey: { readonly key: string; readonly place: RecordPlace } | undefined;
   // These are created on first use, because most transactions only read.
@@ -304,11 +304,11 @@ export class TransactionState {
   }
 
   /** See `Transaction.chargeTo`. */
-  get memory(): Lease | undefined {
+  get memory(): Account | undefined {
     return this.#memory;
   }
 
-  chargeTo(memory: Lease): void {
+  chargeTo(memory: Account): void {
     if (this.#status === 'open') this.#memory ??= memory;
   }
 
@@ -321,9 +321,9 @@ export class TransactionState {
   mustFit(bytes: number, items: number): void {
     const { transactionWritesMax, transactionBytesMax } = this.deps.limits;
     if (this.writes.bufferedCount >= transactionWritesMax)
-      throw tooLarge(`${transactionWritesMax} writes`);
+      throw transactionTooLarge(`${transactionWritesMax} writes`);
     if (this.writes.buffer.bytes + bytes > transactionBytesMax)
-      throw tooLarge(`${transactionBytesMax} bytes`);
+      throw transactionTooLarge(`${transactionBytesMax} bytes`);
     this.#charge(bytes + items * itemBytes);
   }
 
@@ -342,7 +342,7 @@ export class TransactionState {
     );
   }
 
-  /** Grows the memory lease to the estimated size of the transaction plus `moreBytes`. */
+  /** Grows the account to the estimated size of the transaction plus `moreBytes`. */
   #charge(moreBytes: number): void {
     const memory = this.#memory;
     if (memory === undefined) return;
@@ -352,13 +352,7 @@ export class TransactionState {
     // too.
     const items = buffer.items + (points === undefined ? 0 : count);
     const bytes = buffer.bytes + items * itemBytes + readBytes + moreBytes;
-    if (bytes - memory.used < chargedTogether || memory.tryAdd(bytes - memory.used)) return;
-    // Report a retryable error only if other requests hold more memory than this transaction needs. If they
-    // hold less, waiting for them is unlikely to free enough, because the statement also needs memory for its
-    // rows.
-    const { leaseMax, used } = memory.quota;
-    if (used - memory.used > bytes && bytes < leaseMax) throw memoryExhausted(memory);
-    throw tooLarge(`${memory.used} bytes of memory after ${count} writes`);
+    if (bytes - memory.used >= chargedTogether) memory.resize(bytes);
   }
 
   get status(): Status {
@@ -394,12 +388,6 @@ const readKeyBytes = 120;
  * never charged.
  */
 const chargedTogether = 16 * 1024;
-
-function tooLarge(what: string): Error {
-  return themisError('TRANSACTION_TOO_LARGE', {
-    message: `the transaction would hold more than ${what}; commit in smaller parts, for example with the AQL option commitEvery`,
-  });
-}
 
 /**
  * The `_rev` that a buffered write shows. It is beyond every real timestamp and different in every

@@ -1,4 +1,4 @@
-import { preciseNowMs, rejecting, type Awaitable, type Lease, type Turns } from '@themisdb/base';
+import { preciseNowMs, rejecting, type Awaitable, type Turns, type Account } from '@themisdb/base';
 import { type TokenRange } from '@themisdb/sharding';
 import { rangeOfNamespace, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { beingChanged } from '@themisdb/storage/catalog';
@@ -350,7 +350,7 @@ export class StoreTransaction implements Transaction {
     if (this.#state.status === 'open') this.#state.end('rolled-back');
   }
 
-  chargeTo(memory: Lease): void {
+  chargeTo(memory: Account): void {
     this.#state.chargeTo(memory);
   }
 

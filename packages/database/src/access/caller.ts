@@ -1,4 +1,4 @@
-import type { Abortable } from '@themisdb/base';
+import type { Abortable, AccountOwner } from '@themisdb/base';
 import type { Consistency } from '@themisdb/storage';
 import type { Principal } from './principal.ts';
 import type { Privileges } from './privileges.ts';
@@ -8,7 +8,7 @@ import type { PolicyRunner } from './row-filter.ts';
  * The identity, transaction and deadline of a request, whether it came over HTTP, from another node, or
  * from a program that embeds the database.
  */
-export interface Caller {
+export interface Caller extends AccountOwner {
   /** Whether it belongs to an SQL session. */
   readonly hasSession?: boolean;
   readonly namespace: string;

@@ -137,7 +137,7 @@ export function callerNameOf(principal: Principal): string {
  */
 export function takeSlot(slots: Quota, principal: Principal, what: string, hint: string): Lease {
   const lease = slots.lease(holderOf(principal));
-  if (lease.tryAdd(1)) return lease;
+  if (lease.tryCharge(1)) return lease;
   const words = what.replace(/[A-Z]/, (letter) => ` ${letter.toLowerCase()}`);
   const state =
     slots.used >= slots.max

@@ -7,14 +7,13 @@ import {
   ThemisError,
   TimeSlice,
   type Env,
-  type Lease,
   type TimerHandle,
   type ValueObject,
+  type Account,
 } from '@themisdb/base';
 import {
   itemErrorToBody,
   themisError,
-  chargeBody,
   parseJson,
   type JsonLimits,
   type NdjsonLine,
@@ -92,8 +91,8 @@ export interface ImporterOptions {
   readonly ledger?: ImportLedger | undefined;
   /** The number of line errors to keep; all failed lines are counted. */
   readonly errorsMax: number;
-  /** The lease to which lines are charged until they are committed. */
-  readonly memory?: Lease | undefined;
+  /** The account to which lines are charged until they are committed. */
+  readonly memory?: Account | undefined;
 }
 
 export type ImportOptions = Pick<
@@ -253,7 +252,7 @@ export class Importer implements NdjsonSink {
   readonly charge = (bytes: number): void => {
     const { memory } = this.#options;
     if (memory === undefined) return;
-    chargeBody(memory, bytes);
+    memory.charge(bytes);
     this.#lineBytes += bytes;
   };
 
@@ -406,7 +405,7 @@ export class Importer implements NdjsonSink {
     if (memory === undefined || this.#encoder === undefined) return;
     const bytes = this.#encoder.bytes - this.#documentsBytes;
     if (bytes < chargedTogether) return;
-    chargeBody(memory, bytes);
+    memory.charge(bytes);
     this.#documentsBytes += bytes;
   }
 

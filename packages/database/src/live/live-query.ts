@@ -4,10 +4,10 @@ import {
   isThemisError,
   BugBoundary,
   retry,
-  type Lease,
   type TimerHandle,
+  Account,
 } from '@themisdb/base';
-import { memoryExhausted, themisError, type LiveQueryBody } from '@themisdb/protocol';
+import { themisError, type LiveQueryBody, accountKinds } from '@themisdb/protocol';
 import { afterConflict, validatedError, type Timestamp, type Watch } from '@themisdb/storage';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
 import { embeddedCaller } from '../access/caller.ts';
@@ -70,7 +70,7 @@ export class LiveQuery implements Rerun {
   totalMs = 0;
   readonly #host: LiveHost;
   readonly #source: LiveSource;
-  readonly #memory: Lease;
+  readonly #memory: Account;
   /** Each subscriber with the number of the first run that it may see. */
   readonly #subscribers = new Map<Subscriber, number>();
   #state: 'watched' | 'due' | 'running' | 'outdated' | 'closed' = 'watched';
@@ -93,7 +93,11 @@ export class LiveQuery implements Rerun {
     this.#host = host;
     this.owner = owner;
     this.#source = source;
-    this.#memory = host.database.queries.memory.lease(holderOf(owner.principal));
+    this.#memory = new Account(
+      host.database.queries.memory,
+      accountKinds.result,
+      holderOf(owner.principal),
+    );
     this.#charge(0);
   }
 
@@ -285,8 +289,7 @@ export class LiveQuery implements Rerun {
   #charge(resultBytes: number): void {
     const more =
       overheadBytes.query + 3 * this.#source.key.length + resultBytes - this.#memory.used;
-    if (more <= 0) this.#memory.add(more);
-    else if (!this.#memory.tryAdd(more)) throw memoryExhausted(this.#memory);
+    this.#memory.charge(more);
   }
 }
 

@@ -59,6 +59,7 @@ export function requestOf(session: Session, query: SessionQuery): QueryRequest {
     namespace,
     user,
     holder: holderOf(principal),
+    owner: caller,
     runtimeMsMax: Math.min(
       tokenLimits?.tokenStatementMs ?? Infinity,
       limitsOf(database.store.catalog(), namespace)?.runtimeMsMax ?? Infinity,

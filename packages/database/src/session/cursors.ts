@@ -1,5 +1,5 @@
-import { Quota, type Env, type TimerHandle, type Value, type Lease } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { Quota, type Env, type TimerHandle, type Value, type Lease, Account } from '@themisdb/base';
+import { themisError, accountKinds } from '@themisdb/protocol';
 import type { QueryRun } from '@themisdb/query';
 import type { MayTakeOver } from '../access/may-take-over.ts';
 import { holderOf, takeSlot, type Owner } from '../access/principal.ts';
@@ -81,7 +81,7 @@ export class Cursors {
         // results are in memory anyway, and are returned as one page.
         return await lastPage(run, first.value.concat(second.value, await rest(batches)));
       }
-      const input = this.#options.memory.lease(holderOf(principal));
+      const input = new Account(this.#options.memory, accountKinds.parameters, holderOf(principal));
       input.add(inputBytes);
       const cursor: Cursor = {
         id: this.#options.makeId(),

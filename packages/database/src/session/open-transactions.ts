@@ -7,8 +7,9 @@ import {
   type Env,
   type Lease,
   type TimerHandle,
+  Account,
 } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { themisError, accountKinds } from '@themisdb/protocol';
 import {
   validatedError,
   type PriorityLock,
@@ -74,7 +75,7 @@ interface Entry extends OpenTransaction {
    */
   live: Transaction | undefined;
   readonly slot: Lease;
-  readonly memory: Lease;
+  readonly memory: Account;
   /**
    * If this transaction retries one that conflicted, the lock that gives it priority over competing
    * transactions.
@@ -194,7 +195,7 @@ export class OpenTransactions {
       slot.close();
       throw error;
     }
-    const memory = this.#options.memory.lease(holderOf(principal));
+    const memory = new Account(this.#options.memory, accountKinds.transaction, holderOf(principal));
     transaction.chargeTo?.(memory);
     const now = env.clock.monotonicMs();
     const expire = (): void => {

@@ -10,8 +10,10 @@ import {
   type Value,
   type Scheduler,
   type Holder,
+  Account,
+  type AccountKind,
 } from '@themisdb/base';
-import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
+import { parseJson, stringifyJson, themisError, accountKinds } from '@themisdb/protocol';
 import {
   afterConflict,
   formatTimestamp,
@@ -224,13 +226,13 @@ export class Session implements TransactionSource {
     const { caller, database } = this;
     // The server's own records, such as logins, must be writable when callers have used up the memory.
     if (!transaction.readOnly && caller.namespace !== systemNamespace)
-      transaction.chargeTo?.(database.queries.memory.lease(holderOf(caller.principal)));
+      transaction.chargeTo?.(this.openAccount(accountKinds.transaction));
     transaction.writeAs?.(caller, this, this);
     const rowBytesMax = database.tokenLimitsOf(caller)?.tokenRowBytesMax;
     if (rowBytesMax !== undefined)
       transaction.limitRows?.({
         rowBytesMax,
-        leaseMemory: () => database.queries.memory.lease(holderOf(caller.principal)),
+        leaseMemory: () => this.openAccount(accountKinds.fetched),
       });
     if (encryptedNamespaces(transaction.catalog).size > 0)
       return new DecryptingTransaction(transaction, this, database.cipher);
@@ -377,8 +379,13 @@ export class Session implements TransactionSource {
     return this.database.queries.scheduler;
   }
 
-  get holder(): Holder {
+  get holder(): Holder | undefined {
     return holderOf(this.caller.principal);
+  }
+
+  /** Returns an empty account under that of the caller's request or session. */
+  openAccount(kind: AccountKind): Account {
+    return new Account(this.database.queries.memory, kind, this.holder, this.caller.memory);
   }
 
   /** See `Scheduler.admit`. */

@@ -12,6 +12,7 @@ import type {
   Value,
   QueryIdentity,
   Scheduler,
+  AccountOwner,
 } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
@@ -262,6 +263,8 @@ export interface QueryRequest {
   readonly user?: string | null | undefined;
   /** The quota holder, usually a user, to which the query's use of `QueryEngine.memory` is charged. */
   readonly holder?: Holder | undefined;
+  /** The request or session under whose account the query's memory is counted. */
+  readonly owner?: AccountOwner | undefined;
   /** Lowers the engine's limit for this caller. */
   readonly runtimeMsMax?: number | undefined;
   /** See `EvaluationContext.hasTokenLimits`. */

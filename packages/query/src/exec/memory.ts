@@ -1,5 +1,5 @@
-import type { Lease } from '@themisdb/base';
-import { memoryExhausted, themisError } from '@themisdb/protocol';
+import type { Account } from '@themisdb/base';
+import { themisError, memoryRefusal } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/expression';
 import { isRecord, recordBytes } from './scans/materialize.ts';
 import type { Batch, MemoryMeter, Row } from './operator.ts';
@@ -7,10 +7,11 @@ import type { Batch, MemoryMeter, Row } from './operator.ts';
 const blockBytesMin = 16 * 1024;
 const blockBytesMax = 256 * 1024;
 
-export class Meter implements MemoryMeter {
+/** Adds the limit of a query, and its decisions to spill, to the account of its statement. */
+export class QueryMemory implements MemoryMeter {
   readonly limit: number;
   readonly blockBytes: number;
-  readonly #pool: Lease;
+  readonly #account: Account;
   readonly #spillThreshold: number | undefined;
   #held = 0;
   /**
@@ -23,9 +24,9 @@ export class Meter implements MemoryMeter {
   #isClosed = false;
 
   /** `spillThreshold` is `QueryLimits.spillThresholdBytes`, or undefined if the engine cannot spill. */
-  constructor(limit: number, pool: Lease, spillThreshold: number | undefined) {
+  constructor(limit: number, account: Account, spillThreshold: number | undefined) {
     this.limit = limit;
-    this.#pool = pool;
+    this.#account = account;
     this.#spillThreshold = spillThreshold;
     const bytes = Math.min(Math.max(blockBytesMin, Math.floor(limit / 128)), blockBytesMax);
     this.blockBytes = Math.min(bytes, spillThreshold ?? bytes);
@@ -46,7 +47,7 @@ export class Meter implements MemoryMeter {
   charge(bytes: number): void {
     if (this.#isClosed) return;
     this.#held += bytes;
-    this.#pool.add(bytes);
+    this.#account.add(bytes);
     this.#check();
   }
 
@@ -61,9 +62,9 @@ export class Meter implements MemoryMeter {
     const wanted = held + extra;
     if (wanted <= this.blockBytes || this.#spillThreshold === undefined || this.#isClosed)
       return true;
-    const pool = this.#pool;
-    const reserve = (pool.quota.used - pool.used) / 2;
-    const room = Math.min(this.limit - this.#held - this.#transient, pool.room - reserve);
+    const account = this.#account;
+    const reserve = (account.quota.used - account.used) / 2;
+    const room = Math.min(this.limit - this.#held - this.#transient, account.room - reserve);
     return wanted <= Math.min(room - extra, this.#spillThreshold);
   }
 
@@ -74,7 +75,7 @@ export class Meter implements MemoryMeter {
     this.#transient += bytes;
     // Charge the shared pool too. The expression may be paused while it holds this memory, and other
     // queries run in the meantime.
-    this.#pool.add(bytes);
+    this.#account.add(bytes);
     this.#check();
   }
 
@@ -82,14 +83,14 @@ export class Meter implements MemoryMeter {
   takeTransient(): number {
     const bytes = this.#transient;
     this.#transient = 0;
-    this.#pool.add(-bytes);
+    this.#account.add(-bytes);
     return bytes;
   }
 
   release(bytes: number): void {
     if (this.#isClosed) return;
     this.#held -= bytes;
-    this.#pool.add(-bytes);
+    this.#account.add(-bytes);
   }
 
   /** Releases all memory. Later releases by operators have no effect. */
@@ -103,8 +104,11 @@ export class Meter implements MemoryMeter {
     const bytes = this.#held + this.#transient;
     if (bytes > this.#peak) this.#peak = bytes;
     if (bytes > this.limit) throw overLimit(this.limit);
-    if (!this.#pool.isOverdrawn) return;
-    throw this.#pool.isDominant ? overLimit(this.limit) : memoryExhausted(this.#pool);
+    if (this.#account.isOverdrawn) throw this.#refusal();
+  }
+
+  #refusal(): Error {
+    return memoryRefusal(this.#account, 0, () => overLimit(this.limit));
   }
 }
 

@@ -11,9 +11,11 @@ import {
   type QueryIdentity,
   type Scheduler,
   TimeSlice,
+  Account,
+  type AccountOwner,
 } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
-import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
+import { isErrorCode, errorSpec, themisError, accountKinds } from '@themisdb/protocol';
 import type { Transaction, CommandSnapshot, TableWriter } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
 import {
@@ -26,7 +28,7 @@ import {
   EvaluationSuspended,
 } from '@themisdb/expression';
 import type { QueryWarning } from '@themisdb/planner';
-import { Meter } from './memory.ts';
+import { QueryMemory } from './memory.ts';
 import { type Counters, type Execution, type ValueSpools, noCounts } from './operator.ts';
 import type { Profiler } from './profile.ts';
 import { RunContext, type ExecutionServices } from './run-context.ts';
@@ -43,6 +45,7 @@ export interface ExecutionSettings {
   readonly spill: SpillFolder | undefined;
   /** The quota holder, usually a user, to which the query's use of `pool` is charged. */
   readonly holder?: Holder | undefined;
+  readonly owner?: AccountOwner | undefined;
   /** The deadline on the monotonic clock, or Infinity if there is none. */
   readonly deadlineMs: number;
   readonly maxRuntimeMs: number;
@@ -85,7 +88,7 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
   transaction: Transaction;
   readonly isRowByRow: boolean;
   readonly #snapshot: CommandSnapshot | undefined;
-  readonly memory: Meter;
+  readonly memory: QueryMemory;
   readonly profiler: Profiler | undefined;
   readonly batchRows: number;
   readonly pausable: RunContext;
@@ -119,8 +122,9 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
     this.transaction = snapshot === undefined ? transaction : transaction.at(snapshot);
     this.isRowByRow = isRowByRow;
     this.counters = options.counters ?? noCounts();
-    const lease = settings.pool.lease(settings.holder);
-    this.memory = new Meter(settings.memoryLimit, lease, settings.spill?.thresholdBytes);
+    const { pool, holder, owner } = settings;
+    const account = new Account(pool, accountKinds.statement, holder, owner?.memory);
+    this.memory = new QueryMemory(settings.memoryLimit, account, settings.spill?.thresholdBytes);
     this.batchRows = settings.batchRows;
     this.profiler = options.profiler;
     const startMs = env.clock.monotonicMs();

@@ -107,7 +107,7 @@ export class Call {
       });
     if (
       length > smallBodyBytesMax &&
-      !(this.#memory ??= largeMessages.lease(await identify(this))).tryAdd(length)
+      !(this.#memory ??= largeMessages.lease(await identify(this))).tryCharge(length)
     )
       throw themisError('TOO_MANY_REQUESTS', {
         message: 'too many large messages are in progress; send fewer at once',

@@ -1,3 +1,4 @@
+import { accountKinds } from '@themisdb/protocol';
 import {
   andThen,
   isThemisError,
@@ -428,7 +429,7 @@ export class Connection implements Batch<SqlServices> {
   }
 
   async #pauseWith(params: readonly Value[], resume: () => Awaitable<void>): Promise<void> {
-    const memory = this.session.lease();
+    const memory = this.session.access.openAccount(accountKinds.parameters);
     try {
       chargeParameters(memory, params);
       // The first yield from a socket's callback resumes before the next poll for I/O.

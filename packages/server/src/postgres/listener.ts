@@ -1,11 +1,10 @@
 import { databaseNameOf, limitsOf } from '@themisdb/catalog';
-import { defaultNamespace } from '@themisdb/protocol';
+import { defaultNamespace, accountKinds } from '@themisdb/protocol';
 import { mustAcceptConnections } from '@themisdb/sql-session';
 import type { Duplex } from 'node:stream';
 import { hasCode, isThemisError } from '@themisdb/base';
 import {
   allNamespaces,
-  holderOf,
   managesLimits,
   mustBeAllowed,
   nameOf,
@@ -183,7 +182,7 @@ export class PostgresListener {
     const { session } = connection;
     wire.reader.bytesMax = config.limits.bodyBytesMax;
     wire.reader.skippedTypes = 'QPB';
-    wire.memory = database.queries.memory.lease(holderOf(login.principal));
+    wire.memory = connection.session.access.openAccount(accountKinds.body);
     this.#connections.add(connection);
     sqlConnections.set(key.processId, connection);
     try {

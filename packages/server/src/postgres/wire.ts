@@ -3,12 +3,11 @@ import {
   BugBoundary,
   throwIfAborted,
   type Abortable,
-  type Lease,
   type BoundaryEnv,
   type TimerHandle,
+  type Account,
 } from '@themisdb/base';
 import { FrameReader, MessageWriter, type Frame } from '@themisdb/pgwire';
-import { memoryExhausted } from '@themisdb/protocol';
 import { toSqlError } from '@themisdb/sql';
 import type { RoundMember, Rounds } from './rounds.ts';
 
@@ -32,7 +31,7 @@ export class Wire {
   /** Set whenever bytes arrive. */
   hasNewInput = false;
   /** Pays for long messages. */
-  memory: Lease | undefined;
+  memory: Account | undefined;
   /** Awaited before a long message is received. Its result is called when the next message is awaited. */
   takeTurn: ((bytes: number) => Promise<() => void>) | undefined;
   /** After a bug in a callback, it closes the connection. */
@@ -50,7 +49,6 @@ export class Wire {
   #isAwaiting = false;
   #hasEnded = false;
   #isClosed = false;
-  #chargedBytes = 0;
 
   /**
    * @param stallMs How long the client may pause in the middle of a message, or leave a response unread.
@@ -209,10 +207,7 @@ export class Wire {
   }
 
   #charge(bytes: number): void {
-    if (this.memory === undefined || bytes === this.#chargedBytes) return;
-    if (bytes < this.#chargedBytes) this.memory.add(bytes - this.#chargedBytes);
-    else if (!this.memory.tryAdd(bytes - this.#chargedBytes)) throw memoryExhausted(this.memory);
-    this.#chargedBytes = bytes;
+    this.memory?.resize(bytes);
   }
 
   /** Sends the messages so far, now or at the end of the round. Returns a promise if the client has to catch up first. */

@@ -62,7 +62,7 @@ export class LargeRequests {
   }
 
   #advance(): void {
-    for (const { lease, bytes, proceed } of this.#waiters) if (lease.tryAdd(bytes)) proceed();
+    for (const { lease, bytes, proceed } of this.#waiters) if (lease.tryCharge(bytes)) proceed();
     const [first] = this.#waiters;
     if (first === this.#stall?.first) return;
     this.#stall?.timer.cancel();

@@ -1,5 +1,6 @@
-import type { Lease, Value } from '@themisdb/base';
-import { holderOf, mustBeAllowed, type Session } from '@themisdb/database';
+import { accountKinds } from '@themisdb/protocol';
+import type { Value, Account } from '@themisdb/base';
+import { mustBeAllowed, type Session } from '@themisdb/database';
 import { sqlError } from '@themisdb/sql';
 import type { Timestamp } from '@themisdb/storage';
 import {
@@ -46,7 +47,7 @@ export class Listener implements Subscriber {
   /** The largest transaction since the queue was empty. It arrives at once, so it does not show that the client is behind. */
   #largestBytes = 0;
   /** Defined while the listener is subscribed. */
-  #memory: Lease | undefined;
+  #memory: Account | undefined;
   #hasSent = false;
 
   constructor(hub: Notifications, session: Session, owner: ListenerOwner | undefined) {
@@ -73,7 +74,7 @@ export class Listener implements Subscriber {
   }
 
   async listen(channel: string): Promise<void> {
-    const { caller, database, namespace, privileges } = this.#session;
+    const { caller, namespace, privileges } = this.#session;
     mustBeChannel(channel);
     if (this.#owner === undefined)
       throw sqlError('0A000', 'LISTEN needs a connection', { hint: 'Use GET /notifications.' });
@@ -81,7 +82,7 @@ export class Listener implements Subscriber {
     if (this.#channels.has(channel)) return;
     if (this.#channels.size >= channelsMax)
       throw sqlError('54000', `a session can listen on ${channelsMax} channels`);
-    this.#memory ??= database.queries.memory.lease(holderOf(caller.principal));
+    this.#memory ??= this.#session.openAccount(accountKinds.session);
     const channels = new Map(this.#channels).set(channel, 0n);
     this.#channels = channels;
     channels.set(
@@ -139,7 +140,7 @@ export class Listener implements Subscriber {
     this.#largestBytes = Math.max(bytes, this.hasQueued ? this.#largestBytes : 0);
     this.#queuedBytes += bytes;
     const isBehind = this.#queuedBytes - this.#largestBytes > this.#bytesMax;
-    if (isBehind || (bytes > 0 && !this.#memory!.tryAdd(bytes)))
+    if (isBehind || (bytes > 0 && !this.#memory!.tryCharge(bytes)))
       return this.fail(
         sqlError('54000', 'too many notifications in the NOTIFY queue', {
           hint: 'A listener must read its notifications, and must not stay in a transaction.',

@@ -5,11 +5,11 @@ import {
   awaited,
   perform,
   type Awaitable,
-  type Lease,
   type Task,
   type Value,
+  type Account,
 } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { themisError, accountKinds } from '@themisdb/protocol';
 import { type ValueList, readerKey } from '@themisdb/query';
 import {
   CodeContext,
@@ -148,7 +148,7 @@ export class RoutineExecution {
   subtransactions = 0;
   /** Not wrapped for a principal. */
   #transaction: Transaction;
-  #memory: Lease | undefined;
+  #memory: Account | undefined;
   #current:
     | {
         readonly whole: Catalog;
@@ -214,12 +214,7 @@ export class RoutineExecution {
   /** Charges memory, or with a negative number releases it. @throws 53200 */
   charge(bytes: number): void {
     if (bytes === 0) return;
-    const memory = (this.#memory ??= this.session.lease());
-    if (bytes < 0) memory.add(bytes);
-    else if (!memory.tryAdd(bytes))
-      throw sqlError('53200', 'out of memory', {
-        detail: `A function would hold ${memory.used + bytes} bytes in variables and rows.`,
-      });
+    (this.#memory ??= this.session.access.openAccount(accountKinds.variables)).charge(bytes);
   }
 
   /** The size with which a variable is charged. */

@@ -1,12 +1,7 @@
 /** The results and errors of SQL in the HTTP and embedded APIs. */
 import { isThemisError, objectFrom, ThemisError, type Value } from '@themisdb/base';
 import { responseLengthMax } from '@themisdb/database';
-import {
-  jsonUnitsLeft,
-  memoryExhausted,
-  tooManyLiveRows,
-  type SqlResponse,
-} from '@themisdb/protocol';
+import { jsonUnitsLeft, tooManyLiveRows, type SqlResponse } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/expression';
 import {
   columnStorage,
@@ -94,7 +89,7 @@ export async function execute(
     readonly isLast: boolean;
   },
 ): Promise<Omit<SqlResponse, 'notices'>> {
-  const memory = session.lease();
+  const memory = session.openResult();
   const rows: Value[][] = [];
   let streamed: RowSink['rows'] | undefined;
   const collectLarge = async (batch: readonly SqlRow[], columns: Columns): Promise<void> => {
@@ -113,7 +108,7 @@ export async function execute(
     // The rows exist twice: as values, and as the text of the response.
     const bytes = onRows === undefined ? 2 * batchBytes : 0;
     if (portal.isFinal) memory.add(bytes);
-    else if (!memory.tryAdd(bytes)) throw memoryExhausted(memory);
+    else memory.charge(bytes);
     if (batchBytes >= largeBatchBytes) return collectLarge(batch, columns);
     for (const row of jsonRows(batch, columns, session.context, notation)) rows.push(row);
     return onRows?.(describe(columns, notation), rows.splice(0));

@@ -43,7 +43,7 @@ export interface SqlSessionOptions extends Owner {
   readonly settings: Iterable<readonly [string, string]>;
   readonly connection?: SessionConnection;
   /** Without a connection: the request that determines the deadline, the consistency and the end of the credential. */
-  readonly request?: Pick<Caller, 'checkDeadline' | 'consistency'> & {
+  readonly request?: Pick<Caller, 'checkDeadline' | 'consistency' | 'memory'> & {
     readonly principal?: Caller['principal'] | undefined;
   };
   /** Without a connection: the temporary schema of the connection on whose behalf the session runs. */

@@ -1,16 +1,15 @@
-import type { Value } from '@themisdb/base';
+import type { Value, Account } from '@themisdb/base';
 import { sqlError, types, untyped } from '@themisdb/sql';
-import type { SessionMemory } from '../settings/session-memory.ts';
 import { statementBytes, type SessionStatement } from '../statement/portal.ts';
 
 /** The prepared statements of a session, by name. The unnamed statement has the empty name. */
 export class StatementRegistry {
   readonly #statements = new Map<string, SessionStatement>();
-  readonly #memory: SessionMemory;
+  readonly #memory: Account;
   /** All marks since the last `beforeCommand` share this object, so that a mark copies nothing. */
   #marked: { statements?: ReadonlyMap<string, SessionStatement> } | undefined;
 
-  constructor(memory: SessionMemory) {
+  constructor(memory: Account) {
     this.#memory = memory;
   }
 

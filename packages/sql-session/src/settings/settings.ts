@@ -4,9 +4,9 @@
  * Policies, views and SECURITY DEFINER functions decide by settings, so they must not see what a browser has set. From a browser's
  * first change on, its session therefore has a second set of values, which only stored code changes.
  */
+import type { Account } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
 import { commonSettingsOf, type CommonSettings } from './common-settings.ts';
-import type { SessionMemory } from './session-memory.ts';
 import {
   changeableSetting,
   reportedSettings,
@@ -107,7 +107,7 @@ const isAboutSession = (key: string): boolean =>
 
 export class SqlSettings {
   #values = valuesOf(none, none);
-  readonly #memory: SessionMemory;
+  readonly #memory: Account;
   readonly #guard: SettingsGuard;
   #chargedBytes = 0;
   /** The values to which RESET returns. */
@@ -129,7 +129,7 @@ export class SqlSettings {
   constructor(
     defaults: Iterable<readonly [string, string]>,
     requested: Iterable<readonly [string, string]>,
-    memory: SessionMemory,
+    memory: Account,
     guard: SettingsGuard,
   ) {
     const fixed = [...guard.fixed, ['session_authorization', guard.loginName] as const];

@@ -1,4 +1,4 @@
-import type { Lease, Value } from '@themisdb/base';
+import type { Account, Value } from '@themisdb/base';
 import { valueBytes } from '@themisdb/expression';
 import { sqlError } from '@themisdb/sql';
 import { Portal, statementBytes, type SessionStatement } from './portal.ts';
@@ -18,11 +18,11 @@ export class PortalRegistry {
   /** The named portals are numbered in the order of their creation. */
   readonly #numbers = new WeakMap<Portal, number>();
   #lastNumber = 0;
-  readonly #lease: () => Lease;
+  readonly #openAccount: () => Account;
 
-  /** @param lease Returns a new lease for the memory of a named portal. */
-  constructor(lease: () => Lease) {
-    this.#lease = lease;
+  /** @param openAccount Returns a new account for the memory of a named portal. */
+  constructor(openAccount: () => Account) {
+    this.#openAccount = openAccount;
   }
 
   values(): Iterable<Portal> {
@@ -61,8 +61,9 @@ export class PortalRegistry {
     else if (this.#portals.has(name)) throw sqlError('42P03', `cursor "${name}" already exists`);
     else if (this.#portals.size >= portalsMax)
       throw sqlError('54000', `a session can have at most ${portalsMax} open cursors`);
-    else portal.keep(this.#lease(), 2 * name.length + statementBytes(portal.statement));
-    if (name === '' && valueBytes(portal.params) >= chargedBytesMin) portal.keep(this.#lease(), 0);
+    else portal.keep(this.#openAccount(), 2 * name.length + statementBytes(portal.statement));
+    if (name === '' && valueBytes(portal.params) >= chargedBytesMin)
+      portal.keep(this.#openAccount(), 0);
     if (name === '') this.#unnamed = portal;
     else {
       this.#portals.set(name, portal);

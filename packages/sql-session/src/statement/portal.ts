@@ -5,11 +5,10 @@ import {
   noItems,
   throwIfAborted,
   type Awaitable,
-  type Lease,
   type Task,
   type Value,
+  type Account,
 } from '@themisdb/base';
-import { memoryExhausted } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/expression';
 import type { ParsedStatement } from '@themisdb/sql';
 import type { PreparedStatement, SqlRow, StatementResult, Declared } from './statement.ts';
@@ -73,12 +72,12 @@ export class Portal {
   #isFinal = false;
   #batches: (readonly SqlRow[])[] = [];
   /** Set once the rows are being materialized. It pays for the further ones. */
-  #lease: (() => Lease) | undefined;
+  #openAccount: (() => Account) | undefined;
   /** The number of rows of the first batch that have been returned. */
   #offset = 0;
   #takes = 0;
-  #memory: Lease | undefined;
-  /** The part of the lease that is not for rows. */
+  #memory: Account | undefined;
+  /** The part of the account that is not for rows. */
   #keptBytes = 0;
 
   constructor(statement: SessionStatement, params: readonly Value[]) {
@@ -130,9 +129,9 @@ export class Portal {
   }
 
   /** Charges the parameters of a portal that outlives its message. */
-  keep(memory: Lease, extraBytes: number): void {
+  keep(memory: Account, extraBytes: number): void {
     this.#memory = memory;
-    if (!memory.tryAdd(extraBytes + valueBytes(this.params))) throw memoryExhausted(memory);
+    memory.charge(extraBytes + valueBytes(this.params));
     this.#keptBytes = memory.used;
   }
 
@@ -159,10 +158,10 @@ export class Portal {
 
   #buffer(batch: readonly SqlRow[]): void {
     this.#batches = appended(this.#batches, batch);
-    if (this.#lease === undefined) return;
-    const memory = (this.#memory ??= this.#lease());
+    if (this.#openAccount === undefined) return;
+    const memory = (this.#memory ??= this.#openAccount());
     if (this.#isFinal) memory.add(valueBytes(batch));
-    else if (!memory.tryAdd(valueBytes(batch))) throw memoryExhausted(memory);
+    else memory.charge(valueBytes(batch));
   }
 
   /** Removes at most `rowsMax` buffered rows. */
@@ -180,8 +179,8 @@ export class Portal {
   }
 
   /** Computes all remaining rows, so that they no longer depend on the transaction. */
-  *materialize(lease: () => Lease): Task<void> {
-    this.#lease = lease;
+  *materialize(openAccount: () => Account): Task<void> {
+    this.#openAccount = openAccount;
     while (this.isLive) {
       const filling = this.fill();
       if (filling instanceof Promise) yield filling;

@@ -42,8 +42,8 @@ import {
   perform,
   throwIfAborted,
   type Awaitable,
-  type Lease,
   type Task,
+  type Account,
 } from '@themisdb/base';
 import { withRevision, type ResultForRev } from '@themisdb/database';
 import { retryReasonOf } from '@themisdb/protocol';
@@ -297,7 +297,7 @@ export class StatementRunner {
     const { writes } = transaction;
     const starting = startIn(transaction, portal, write);
     if (starting instanceof Promise) yield starting;
-    yield* portal.materialize(this.#owner.lease);
+    yield* portal.materialize(this.#owner.openResult);
     // A write leaves the check of its definitions to the locks or the commit of its rows, so without any it has to ask.
     if (transaction.writes === writes && portal.statement.prepared.kind === 'write')
       transaction.useDefinitions(noItems, true);
@@ -531,10 +531,10 @@ export class StatementRunner {
   }
 
   async #materialize(matches: (portal: Portal) => boolean): Promise<void> {
-    const { access, block, lease, portals } = this.#owner;
+    const { access, block, openResult, portals } = this.#owner;
     for (let next = portals.findLive(matches); next; next = portals.findLive(matches)) {
       const portal = next;
-      const work = (): Awaitable<void> => perform(portal.materialize(lease));
+      const work = (): Awaitable<void> => perform(portal.materialize(openResult));
       portal.cancellation.follow(access.caller.signal);
       try {
         await (portal.usesTransaction ? block.use(work) : work());
@@ -580,7 +580,7 @@ export class StatementRunner {
 /** The session whose portals a `StatementRunner` runs. */
 export interface RunnerOwner extends BlockOwner {
   readonly block: TransactionBlock;
-  readonly lease: () => Lease;
+  readonly openResult: () => Account;
   /** @throws 25P02 in a failed transaction block, unless the statement ends the failure. */
   mustBeUsable(parsed: ParsedStatement | undefined): void;
   /** Sets the consistency of the next reads. `mayLag` applies the setting `themis.consistency`. */

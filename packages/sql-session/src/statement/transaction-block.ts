@@ -9,6 +9,7 @@ import {
   type Lease,
   type Task,
   type BugBoundary,
+  type Account,
 } from '@themisdb/base';
 import {
   mustBeAllowed,
@@ -31,7 +32,6 @@ import {
   type TransactionOptions,
   type StatementHints,
 } from '@themisdb/storage';
-import type { SessionMemory } from '../settings/session-memory.ts';
 import type { SettingValues, SqlSettings } from '../settings/settings.ts';
 import { lockBytes } from '../system-catalog/functions/advisory-locks.ts';
 import { RowIds } from '../system-catalog/row-ids.ts';
@@ -108,7 +108,7 @@ const savepointsMax = 10_000;
 export interface BlockOwner extends SqlScope {
   readonly parameters: SqlSettings;
   readonly catalog: SessionCatalog;
-  readonly memory: SessionMemory;
+  readonly memory: Account;
   readonly portals: PortalRegistry;
   readonly boundary: BugBoundary;
   readonly commits: CommitObserver | undefined;

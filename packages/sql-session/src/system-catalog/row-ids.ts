@@ -1,7 +1,7 @@
+import type { Account } from '@themisdb/base';
 import { uuidOfKey, hashOfText } from '@themisdb/sharding';
 import { unsupported } from '@themisdb/sql';
 import { formatTimestamp, type Transaction } from '@themisdb/storage';
-import type { SessionMemory } from '../settings/session-memory.ts';
 import { oidOfCollection, type CollectionInfo } from '@themisdb/catalog';
 
 /** As in PostgreSQL, offsets start at 1. Clients such as DuckDB read the offset and the block as signed integers. */
@@ -23,11 +23,11 @@ interface RowVersion {
  * A transaction remembers the values that it has computed, to keep them distinct and to find their rows.
  */
 export class RowIds {
-  readonly #memory: SessionMemory;
+  readonly #memory: Account;
   readonly #rows = new Map<number, RowVersion>();
   #bytes = 0;
 
-  constructor(memory: SessionMemory) {
+  constructor(memory: Account) {
     this.#memory = memory;
   }
 

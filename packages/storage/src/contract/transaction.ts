@@ -1,4 +1,4 @@
-import type { Awaitable, ByteWriter, Lease, Value, ValueObject, Turns } from '@themisdb/base';
+import type { Awaitable, ByteWriter, Value, ValueObject, Turns, Account } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { type TokenRange } from '@themisdb/sharding';
 import type {
@@ -433,7 +433,7 @@ export interface Transaction extends TransactionControl {
    * transaction ends. Writes that do not fit throw TRANSACTION_TOO_LARGE, or TOO_MANY_REQUESTS if they would
    * fit on an idle server. Only the first call has an effect. Wrappers of a transaction omit this method.
    */
-  chargeTo?(memory: Lease): void;
+  chargeTo?(memory: Account): void;
   /**
    * For an untrusted caller. Only the first call has an effect, so the limits also hold for stored code that runs as another role.
    * Wrappers of a transaction omit this method.
@@ -750,8 +750,8 @@ export interface Writer {
 export interface RowLimits {
   /** A write of a larger row throws LIMIT_EXCEEDED. */
   readonly rowBytesMax: number;
-  /** Opens a lease to which a read of many keys is charged. */
-  leaseMemory(): Lease;
+  /** Opens an account to which a read of many keys is charged. */
+  leaseMemory(): Account;
 }
 
 /** Limits the names that a rule resolves to those that the writer may know. */

@@ -31,7 +31,7 @@ export class SortBuffers {
     const bytesMax = Math.min(deps.limits.sortBytes, (memory?.quota.leaseMax ?? Infinity) / 3);
     // A buffer grows by doubling.
     const wanted = Math.max(0, 2 * this.bytes - this.#charged);
-    const isGranted = memory?.tryAdd(wanted) ?? true;
+    const isGranted = memory?.tryCharge(wanted) ?? true;
     if (isGranted) this.#charged += wanted;
     if (this.bytes > (isGranted ? bytesMax : deps.limits.bulkBytesMin)) {
       this.hasSpilled = true;
@@ -41,7 +41,7 @@ export class SortBuffers {
   }
 
   async close(): Promise<void> {
-    if (this.state.status === 'open') this.state.memory?.add(-this.#charged);
+    if (this.state.status === 'open') this.state.memory?.release(this.#charged);
     this.#charged = 0;
     await Promise.all(this.#sorters.map((sorter) => sorter.close()));
   }

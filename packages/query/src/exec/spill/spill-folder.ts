@@ -119,7 +119,7 @@ export class TemporaryFile {
     const { folder: parent, space } = this.#query;
     const bytes = parent.options.cipher.encrypt(text);
     this.#mustExist();
-    if (!space.tryAdd(bytes.length)) throw overSpillLimit(space);
+    if (!space.tryCharge(bytes.length)) throw overSpillLimit(space);
     const position = this.#size;
     this.#size += bytes.length;
     try {
@@ -183,9 +183,10 @@ function diskFull(): Error {
   });
 }
 
-function overSpillLimit({ quota, isDominant, used }: Lease): Error {
+function overSpillLimit(space: Lease): Error {
+  const { quota, used } = space;
   const details = { limit: 'spill', spillBytesMax: quota.max };
-  if (isDominant || quota.used === used) {
+  if (!space.mayFitLater(0) || quota.used === used) {
     return themisError('QUERY_MEMORY', {
       message: `The query needs more than the ${quota.leaseMax} bytes of temporary files allowed: filter more, limit, or raise query.spillBytesMax.`,
       details,

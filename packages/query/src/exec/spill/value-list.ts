@@ -1,3 +1,4 @@
+import { accountKinds } from '@themisdb/protocol';
 import {
   andThen,
   objectFrom,
@@ -5,10 +6,11 @@ import {
   type Holder,
   type Quota,
   type Value,
+  Account,
 } from '@themisdb/base';
 import { valueBytes } from '@themisdb/expression';
 import type { ValueList } from '../../contract/query-engine.ts';
-import { Meter } from '../memory.ts';
+import { QueryMemory } from '../memory.ts';
 import type { QueryFiles, SpillFolder } from './spill-folder.ts';
 import { Spool, type SpoolCursor } from './spool.ts';
 
@@ -21,7 +23,7 @@ interface Spooled {
   readonly id: number;
   readonly spool: Spool;
   readonly cursor: SpoolCursor;
-  readonly memory: Meter;
+  readonly memory: QueryMemory;
   readonly files: QueryFiles | undefined;
 }
 
@@ -40,7 +42,8 @@ export class SharedSpools {
   open(holder: Holder | undefined): Spooled {
     const [pool, folder] = [this.#pool, this.#folder];
     const threshold = folder && Math.min(folder.thresholdBytes, heldShare * pool.leaseMax);
-    const memory = new Meter(pool.leaseMax, pool.lease(holder), threshold);
+    const account = new Account(pool, accountKinds.statement, holder);
+    const memory = new QueryMemory(pool.leaseMax, account, threshold);
     const files = folder?.forQuery(holder);
     // Each block waits for the disk, so no other pause is needed.
     const owner = {

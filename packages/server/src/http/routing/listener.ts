@@ -163,7 +163,7 @@ export class Listener {
       if (sending !== undefined) await sending;
       status = response.status;
     } catch (error) {
-      status = await this.#fail(ctx, ctx.reportedError(error));
+      status = await this.#fail(ctx, error);
     }
     ctx.end();
     this.#inFlight.remove(link);

@@ -11,6 +11,7 @@ import {
   type InvariantError,
   type Lease,
   type Value,
+  Account,
 } from '@themisdb/base';
 import {
   anonymous,
@@ -34,11 +35,9 @@ import {
   parseJson,
   parseJsonInSteps,
   themisError,
-  asBodyTooLarge,
-  chargeBody,
-  memoryExhausted,
   type Problem,
   type JsonLimits,
+  accountKinds,
 } from '@themisdb/protocol';
 import { isRaised } from '@themisdb/sql';
 import type { Consistency, Transaction } from '@themisdb/storage';
@@ -90,7 +89,7 @@ export class RequestContext implements Caller, ClientRequest {
   #deadline: RequestDeadline | undefined;
   #boundary: BugBoundary | undefined;
   #idempotency: IdempotencyKey | undefined;
-  #memory: Lease | undefined;
+  #memory: Account | undefined;
   /** See `tryReserveResponse`. */
   #reservedBytes = 0;
   #streamSlot: Lease | undefined;
@@ -162,12 +161,14 @@ export class RequestContext implements Caller, ClientRequest {
   }
 
   /**
-   * The memory lease for the request's body and response. Anonymous callers are accounted by network
+   * The account of the request's body, and the parent of its other ones. Anonymous callers are accounted by network
    * address.
    */
-  get memory(): Lease {
+  get memory(): Account {
     const { principal, services, transport } = this;
-    return (this.#memory ??= services.database.queries.memory.lease(
+    return (this.#memory ??= new Account(
+      services.database.queries.memory,
+      accountKinds.body,
       principal.type === 'anonymous'
         ? { user: '', credential: transport.address }
         : holderOf(principal),
@@ -463,7 +464,7 @@ export class RequestContext implements Caller, ClientRequest {
 
   /** Parses a JSON body. Yields to the event loop while parsing a long one. */
   parse(body: Uint8Array, limits: JsonLimits = this.services.jsonLimits): Awaitable<Value> {
-    const charge = (bytes: number): void => chargeBody(this.memory, bytes);
+    const charge = (bytes: number): void => this.memory.charge(bytes);
     return body.length <= longJsonText
       ? andThen(this.awaitTurn(), () => parseJson(body, limits, charge))
       : inTurns(parseJsonInSteps(body, limits, charge), this);
@@ -506,7 +507,7 @@ export class RequestContext implements Caller, ClientRequest {
   /** Raises the memory for a response that is being built to `bytes`, if that fits. `chargeResponse` replaces this charge. */
   tryReserveResponse(bytes: number): boolean {
     if (bytes <= this.#reservedBytes) return true;
-    if (!this.memory.tryAdd(bytes - this.#reservedBytes)) return false;
+    if (!this.memory.tryCharge(bytes - this.#reservedBytes)) return false;
     this.#reservedBytes = bytes;
     return true;
   }
@@ -519,18 +520,12 @@ export class RequestContext implements Caller, ClientRequest {
    */
   chargeResponse(bytes: number): void {
     const { transport } = this;
-    this.memory.add(-this.#reservedBytes);
+    this.memory.release(this.#reservedBytes);
     this.#reservedBytes = 0;
-    const memory = this.memory.quota.lease(holderOf(this.principal));
+    const memory = this.session.openAccount(accountKinds.result);
     if (this.method !== 'GET') memory.add(bytes);
-    else if (!memory.tryAdd(Math.min(bytes, memory.quota.leaseMax / 2)))
-      throw memoryExhausted(memory);
+    else memory.charge(Math.min(bytes, memory.quota.leaseMax / 2));
     transport.onClose(() => memory.close());
-  }
-
-  /** Returns the error to report for a failure of this request. See `asBodyTooLarge`. */
-  reportedError(error: unknown): unknown {
-    return (this.#memory && asBodyTooLarge(error, this.#memory)) ?? error;
   }
 }
 

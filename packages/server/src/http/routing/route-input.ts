@@ -1,5 +1,5 @@
 import { andThen, type Awaitable } from '@themisdb/base';
-import { themisError, chargeBody } from '@themisdb/protocol';
+import { themisError } from '@themisdb/protocol';
 import { resolvedName } from '@themisdb/catalog';
 import type { z } from 'zod';
 import { jsonType } from '../transport/media-type.ts';
@@ -40,7 +40,7 @@ export function readInput(
     return { params, query, body: undefined } as unknown as Input;
   }
   return andThen(readBody(spec, ctx), (body) => {
-    if (spec.heapBytes !== undefined) chargeBody(ctx.memory, spec.heapBytes(body));
+    if (spec.heapBytes !== undefined) ctx.memory.charge(spec.heapBytes(body));
     return { params, query, body } as unknown as Input;
   });
 }

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
-import type { Lease } from '@themisdb/base';
-import { chargeBody, themisError } from '@themisdb/protocol';
+import type { Account } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
 
 export interface BodyLimits {
   readonly bytesMax: number;
   /** The lease to which the body is charged as it arrives. */
-  readonly memory?: Lease | undefined;
+  readonly memory?: Account | undefined;
 }
 
 export interface BodyOptions extends BodyLimits {
@@ -126,7 +126,7 @@ export function admitChunk<Chunk extends Uint8Array>(
   { bytesMax, memory }: BodyLimits,
 ): Chunk {
   if (bytes > bytesMax) throw tooLarge(bytesMax);
-  if (memory !== undefined) chargeBody(memory, chunk.length + chunkBytes);
+  memory?.charge(chunk.length + chunkBytes);
   return chunk;
 }
 

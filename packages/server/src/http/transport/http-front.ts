@@ -333,7 +333,7 @@ function shareConnections(server: Server, connectionsMax: number): void {
     if (counted.has(socket)) return;
     counted.add(socket);
     const slot = slots.lease({ user: address, credential: address });
-    if (slot.tryAdd(1)) socket.once('close', () => slot.close());
+    if (slot.tryCharge(1)) socket.once('close', () => slot.close());
     else socket.destroy();
   });
 }

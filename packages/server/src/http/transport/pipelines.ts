@@ -28,7 +28,7 @@ export class Pipelines {
     // Node assigns the socket once all earlier responses are sent.
     if (response.socket !== null) return true;
     const lease = this.#leaseOf(socket);
-    if (socket.destroyed || !lease.tryAdd(1)) {
+    if (socket.destroyed || !lease.tryCharge(1)) {
       socket.destroy();
       return false;
     }

@@ -90,7 +90,7 @@ export class Dealer {
   #accept(socket: Socket, isSqlPort: boolean): void {
     const { remoteAddress: address = '' } = socket.on('error', () => undefined);
     const slot = this.#slots.lease({ user: address, credential: address });
-    if (!slot.tryAdd(1)) return void socket.destroy();
+    if (!slot.tryCharge(1)) return void socket.destroy();
     const timer = setTimeout(() => this.#refuseOldest(), waitMsMax);
     this.#waiting.push({ socket, isSqlPort, free: () => slot.close(), timer });
     this.deal();

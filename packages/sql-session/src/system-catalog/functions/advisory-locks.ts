@@ -1,6 +1,6 @@
+import type { Account } from '@themisdb/base';
 import type { AdvisoryLocks, LockWait } from '@themisdb/storage';
 import { sqlError } from '@themisdb/sql';
-import type { SessionMemory } from '../../settings/session-memory.ts';
 
 export interface AdvisoryLock {
   /** Identifies the lock within the cluster. */
@@ -32,7 +32,7 @@ export const lockBytes = 600;
 export class SessionAdvisoryLocks {
   readonly #open: () => AdvisoryLocks;
   #locks: AdvisoryLocks | undefined;
-  readonly #memory: SessionMemory;
+  readonly #memory: Account;
   readonly #held = new Map<string, Held>();
   /** In the order of their first acquisition. */
   readonly #ofTransaction: Held[] = [];
@@ -41,7 +41,7 @@ export class SessionAdvisoryLocks {
   /** By key, the releases that a repeated statement has made already. Others may have the lock by now. */
   readonly #earlyReleases = new Map<string, number>();
 
-  constructor(open: () => AdvisoryLocks, memory: SessionMemory) {
+  constructor(open: () => AdvisoryLocks, memory: Account) {
     this.#open = open;
     this.#memory = memory;
   }

@@ -1,6 +1,5 @@
 import { throwIfAborted, utf8Encode } from '@themisdb/base';
 import type { Importer } from '@themisdb/database';
-import { chargeBody } from '@themisdb/protocol';
 import type { RequestContext } from '../../routing/request-context.ts';
 
 const pieceLength = 64 * 1024;
@@ -15,7 +14,7 @@ export async function* arrowLines(
   const { bodyBytesMax } = ctx.services.config.limits;
   const reader = new ArrowReader({
     messageBytesMax: bodyBytesMax,
-    charge: (bytes) => (bytes > 0 ? chargeBody(ctx.memory, bytes) : ctx.memory.add(bytes)),
+    charge: (bytes) => ctx.memory.charge(bytes),
   });
   const slice = ctx.timeSlice();
   let line = 0;

@@ -4,9 +4,9 @@ import { getEntities, removeEntities, writeEntities } from '@themisdb/database';
 import {
   stringifyJson,
   themisError,
-  memoryExhausted,
   type BatchDeleteRequest,
   type BatchPutRequest,
+  memoryRefusal,
 } from '@themisdb/protocol';
 import { externalDocument, hasEncodings } from '@themisdb/models';
 import { dataRead, writeOf, withPlacementRule } from '../../routing/placement.ts';
@@ -201,19 +201,21 @@ function checkCount(ctx: RequestContext, count: number): void {
 /** The maximum size of a batch response, which is limited because encoding it blocks the event loop. */
 const responseBytesMax = 64 * 1024 * 1024;
 
+function tooLong(bytes: number): Error {
+  return themisError('LIMIT_EXCEEDED', {
+    message: `the entities of this batch have at least ${bytes} bytes, which is too much for one response; ask for fewer at a time`,
+    details: { limit: 'response' },
+  });
+}
+
 /** Returns a function that raises the charge for a response to the given size of its entities. */
 function responseCharge({ memory }: RequestContext): (bytes: number) => void {
   let charged = 0;
   return (bytes) => {
     // The entities are held as records, in a buffer that grows by doubling, and in the frame that is sent.
     const more = Math.max(0, 4 * bytes - charged);
-    const isPossible = bytes <= responseBytesMax && memory.used + more <= memory.quota.leaseMax;
-    if (!isPossible)
-      throw themisError('LIMIT_EXCEEDED', {
-        message: `the entities of this batch have at least ${bytes} bytes, which is too much for one response; ask for fewer at a time`,
-        details: { limit: 'response' },
-      });
-    if (!memory.tryAdd(more)) throw memoryExhausted(memory);
+    if (bytes > responseBytesMax) throw tooLong(bytes);
+    if (!memory.tryCharge(more)) throw memoryRefusal(memory, more, () => tooLong(bytes));
     charged += more;
   };
 }

@@ -1,7 +1,7 @@
 import { until } from '@themisdb/testing/until';
 import { afterAll, describe, expect, test, vi } from 'vitest';
-import { objectFrom, Quota, TimeSlice, utf8Decode } from '@themisdb/base';
-import { stringifyJson } from '@themisdb/protocol';
+import { objectFrom, Quota, TimeSlice, utf8Decode, Account } from '@themisdb/base';
+import { stringifyJson, accountKinds } from '@themisdb/protocol';
 import { startTestServer } from '../../../testing/test-server.ts';
 import { RequestContext } from '../../routing/request-context.ts';
 import { collectText, resultsResponse, textResponse, type Requester } from './query-response.ts';
@@ -14,7 +14,7 @@ function hurriedRequest(): Requester & { yields: number } {
   const hurried = {
     yields: 0,
     timeSlice: () => TimeSlice.urgent({ clock, timers } as never),
-    memory: new Quota(2 ** 30).lease(),
+    memory: new Account(new Quota(2 ** 30), accountKinds.body, undefined),
     tryReserveResponse: () => true,
     transactionId: undefined,
     isClientGone: false,

@@ -9,11 +9,11 @@ import {
 import {
   isOnePiece,
   jsonPieces,
-  memoryExhausted,
   stringifyJson,
   stringifyLosslessly,
   themisError,
   type QueryStatsBody,
+  memoryRefusal,
 } from '@themisdb/protocol';
 import type { QueryRun } from '@themisdb/query';
 import { formatTimestamp, type Timestamp } from '@themisdb/storage';
@@ -90,13 +90,16 @@ export function mustFitResponse(
   if (token !== undefined)
     notice = `the query was committed (X-Themis-Commit-Token ${token}), but `;
   else if (ctx.transactionId !== undefined) notice = 'the query has run in its transaction, but ';
-  else if (length <= bodyBytesMax && !ctx.memory.isDominant) throw memoryExhausted(ctx.memory);
   const room =
     length > bodyBytesMax ? `one response of ${bodyBytesMax} bytes` : 'the memory that is free';
-  throw themisError('LIMIT_EXCEEDED', {
+  const tooLong = themisError('LIMIT_EXCEEDED', {
     message: `${notice}the results are too long for ${room}: return less data, or stream it with Accept: application/x-ndjson`,
     details: { limit: 'response', ...(token !== undefined && { token }) },
   });
+  // A query that has had an effect must not be retried.
+  throw notice === '' && length <= bodyBytesMax
+    ? memoryRefusal(ctx.memory, 0, () => tooLong)
+    : tooLong;
 }
 
 /** Yields the lines `{"row": …}` of NDJSON, in pieces that take a short time to write. */

@@ -3,15 +3,10 @@ export * from './awaitable.ts';
 export {
   bigIntPower,
   characterPattern,
-  indexOfText,
   isNormalizable,
   marksInRowMax,
-  nativeSearchMax,
   normalizeText,
   parseBigInt,
-  replaceText,
-  searchText,
-  searchTextBackwards,
 } from './bounded-calls.ts';
 export * from './bug-boundary.ts';
 export * from './byte-reader.ts';
@@ -45,7 +40,9 @@ export { preciseNowMs } from './precise-time.ts';
 export { prefetch } from './prefetch.ts';
 export { shortestFloat4, tryParseFloat4s } from './float4.ts';
 export * from './long-work/account.ts';
+export * from './long-work/part-size.ts';
 export * from './long-work/steps.ts';
+export * from './long-work/text-search.ts';
 export { shortRequestMs } from './long-work/giving-way.ts';
 export { Scheduler, type QueryIdentity } from './long-work/scheduler.ts';
 export { sliceLengthsMs, TimeSlice, type Turns } from './long-work/time-slice.ts';

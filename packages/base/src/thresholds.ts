@@ -92,6 +92,8 @@ export interface Thresholds {
   readonly partialBytesMax: number;
   /** The size of the records that are fetched at once. */
   readonly fetchedBytes: number;
+  /** A shard stops a read of many keys at this size, and is asked again for the rest. */
+  readonly keyResponseBytesMax: number;
 
   // Sorting and spilling
 
@@ -234,6 +236,7 @@ export const thresholds: Thresholds = {
   gatheredBytesMax: 512 * 1024,
   partialBytesMax: 16 * 2 ** 20,
   fetchedBytes: 2 * 2 ** 20,
+  keyResponseBytesMax: 16 * 2 ** 20,
 
   spillThresholdBytes: Infinity,
   sortRunBytesMax: 32 * 2 ** 20,

@@ -67,6 +67,7 @@ export {
   type RetryOptions,
   type RunOptions,
 } from './contract/run.ts';
+export { boundedKeysMin, unread } from './participant/bounded-read.ts';
 export { asksCollectionVersion } from './participant/state-reader.ts';
 export { sizeOfCollection, sizeOfReplica } from './sizes.ts';
 export type { ShardStore } from './store.ts';

@@ -88,6 +88,7 @@ const smallValues: Record<keyof Thresholds, readonly [number, ...number[]]> = {
   separateParametersMax: [1, 2],
   inlinedElementsMax: [0, 2],
   sharedSizeMin: [2, 6],
+  keyResponseBytesMax: [256, 4096],
 };
 
 /** Every write is staged, and every load writes sorted runs. */

@@ -30,3 +30,28 @@ test.each([
     expect([nowMs, pauses]).toEqual([tookMs, 500]);
   },
 );
+
+test.each([
+  { kind: 'urgent', sleptMs: 0 },
+  { kind: 'caller', sleptMs: 90 },
+] as const)(
+  '100 ms of $kind work beside short requests rest for $sleptMs ms',
+  async ({ kind, sleptMs }) => {
+    const foreground = { events: 0, shortRequests: 0 };
+    let [nowMs, restedMs] = [0, 0];
+    const sleep = (ms = 0): Promise<void> => {
+      foreground.shortRequests++;
+      restedMs += ms;
+      nowMs += ms;
+      return Promise.resolve();
+    };
+    const clock = { nowMs: () => nowMs, monotonicMs: () => nowMs };
+    const env = { foreground, clock, timers: { sleep, yield: sleep } as Timers };
+    const slice = kind === 'urgent' ? TimeSlice.urgent(env) : TimeSlice.forCaller(env, {});
+    for (let step = 0; step < 100; step++) {
+      nowMs++;
+      await slice.next();
+    }
+    expect(restedMs).toBe(sleptMs);
+  },
+);

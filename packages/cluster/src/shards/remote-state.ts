@@ -91,10 +91,17 @@ export class RemoteState implements ShardSnapshot {
     return new RemoteState(this.#pin, schema);
   }
 
-  get(keys: readonly Uint8Array[]): Awaitable<(Uint8Array | undefined)[]> {
+  get(
+    keys: readonly Uint8Array[],
+    areExpected?: boolean,
+    bytesMax?: number,
+  ): Awaitable<(Uint8Array | undefined)[]> {
     // Only the leader tracks the versions of collections.
-    if (this.#copy !== undefined && !asksCollectionVersion(keys)) return this.#copy.get(keys);
-    return this.#call('get', { ...this.#on, keys }) as Promise<(Uint8Array | undefined)[]>;
+    if (this.#copy !== undefined && !asksCollectionVersion(keys))
+      return this.#copy.get(keys, areExpected, bytesMax);
+    return this.#call('get', { ...this.#on, keys, bytesMax }) as Promise<
+      (Uint8Array | undefined)[]
+    >;
   }
 
   edges(collection: number, request: EdgeRequest): Promise<EdgeLists> {

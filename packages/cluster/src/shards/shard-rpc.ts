@@ -45,6 +45,7 @@ import {
   type IdCounter,
   type SequenceRequest,
   type SequenceResponse,
+  unread,
 } from '@themisdb/storage';
 import * as c from './codecs.ts';
 import { stagingRequest, type StagingRequest } from './staging-rpc.ts';
@@ -110,7 +111,7 @@ export interface ShardMethods {
   abort: [string, void];
   outcome: [string, Outcome];
   forget: [readonly string[], void];
-  get: [OnState & { readonly keys: readonly Uint8Array[] }, Values];
+  get: [OnState & Pick<ReadRequest, 'keys' | 'bytesMax'>, Values];
   edges: [OnState & { readonly collection: number; readonly request: EdgeRequest }, EdgeLists];
   confirm: [number, void];
   scan: [OnState & { readonly range: ScanArguments }, Page];
@@ -149,7 +150,20 @@ const entries: c.Codec<readonly KvEntry[]> = c.list({
   },
   read: (from) => ({ key: from.sized(), value: from.sized() }),
 });
-const values = c.list(c.optional(c.bytes));
+const valueTags = { absent: 0, present: 1, unread: 2 } as const;
+const values: c.Codec<Values> = c.list({
+  write(out, value) {
+    if (value === undefined) return out.u8(valueTags.absent);
+    if (value === unread) return out.u8(valueTags.unread);
+    out.u8(valueTags.present);
+    out.sized(value);
+  },
+  read(from) {
+    const tag = from.u8();
+    if (tag === valueTags.present) return from.sized();
+    return tag === valueTags.unread ? unread : undefined;
+  },
+});
 const schema = c.via<SchemaVersions, readonly (readonly number[])[]>(
   c.list(c.list(c.count)),
   (versions) => [...versions],
@@ -270,6 +284,7 @@ export const methods: {
   read: [
     c.struct({
       keys: c.list(c.bytes),
+      bytesMax: c.optional(c.count),
       ringRanges: owned,
       schema,
       freshness: c.optional(freshness),
@@ -299,7 +314,7 @@ export const methods: {
   abort: [c.text, c.nothing],
   outcome: [c.text, outcome],
   forget: [c.list(c.text), c.nothing],
-  get: [c.struct({ ...onState, keys: c.list(c.bytes) }), values],
+  get: [c.struct({ ...onState, keys: c.list(c.bytes), bytesMax: c.optional(c.count) }), values],
   edges: [
     c.struct({ ...onState, collection: c.count, request: edgeRequest }),
     c.list(c.optional(edgeList)),

@@ -248,7 +248,7 @@ export class ShardServer implements ShardService, SnapshotLender {
     sample: (request, { shard }) => this.#shard(shard).sample(request),
     watch: (request, { shard }) => this.#shard(shard).watch(request),
     confirm: (state) => this.#use(state).state.confirm(),
-    get: (on) => this.#state(on).get(on.keys),
+    get: (on) => this.#state(on).get(on.keys, false, on.bytesMax),
     edges: (on) => this.#state(on).edges(on.collection, on.request),
     scan: (on) => {
       const { gte, lt, ...options } = on.range;

@@ -40,6 +40,7 @@ import {
   type TransactionOptions,
   keyText,
   type CatalogView,
+  unread,
 } from '@themisdb/storage';
 import {
   coversRanges,
@@ -107,8 +108,8 @@ interface KeyGroup {
 /** Reads keys that carry the prefix `virtualShard`, wherever they are stored. */
 export interface KeyReader {
   getOne(key: Uint8Array): Awaitable<Uint8Array | undefined>;
-  /** Returns the values in the order of the keys. */
-  get(keys: readonly Uint8Array[]): Awaitable<Values>;
+  /** Returns the values in the order of the keys. @param bytesMax For each shard; see `ShardSnapshot.get`. */
+  get(keys: readonly Uint8Array[], bytesMax?: number): Awaitable<Values>;
   /** Returns a cursor that never waits, and stalls where it would have to. */
   cursor(range: KvSpan, reverse: boolean): KvCursor;
   scan(range: KvRange, options: ViewScanOptions): AsyncIterableIterator<KvEntry[]>;
@@ -598,17 +599,26 @@ export class DistributedView implements KeyReader {
   }
 
   /** Reads each key from the shard that owns its ring token. Returns the values in the order of the keys. */
-  get(keys: readonly Uint8Array[]): Awaitable<Values> {
+  get(keys: readonly Uint8Array[], bytesMax?: number): Awaitable<Values> {
     if (keys.length === 0) return [];
     for (const key of keys) this.useKey(key);
     this.#hasLateDefinitions = false;
-    if (this.isPartial && !keys.every((key) => this.#isAtHand(key))) return this.#getBeside(keys);
-    return this.#sole?.get(keys, this.#options.readOnly) ?? perform(this.#route(keys));
+    if (this.isPartial && !keys.every((key) => this.#isAtHand(key)))
+      return this.#getBeside(keys, bytesMax);
+    return (
+      this.#sole?.get(keys, this.#options.readOnly, bytesMax) ??
+      perform(this.#route(keys, bytesMax))
+    );
   }
 
-  async #getBeside(keys: readonly Uint8Array[]): Promise<Values> {
+  async #getBeside(keys: readonly Uint8Array[], bytesMax: number = Infinity): Promise<Values> {
     const values: Values = [];
-    for (const key of keys) values.push(await this.#servingKey(key).getOne(key));
+    let bytes = 0;
+    for (const key of keys) {
+      const value = bytes < bytesMax ? await this.#servingKey(key).getOne(key) : unread;
+      values.push(value);
+      bytes += value?.length ?? 0;
+    }
     return values;
   }
 
@@ -642,11 +652,11 @@ export class DistributedView implements KeyReader {
     return true;
   }
 
-  *#route(keys: readonly Uint8Array[]): Task<Values> {
+  *#route(keys: readonly Uint8Array[], bytesMax?: number): Task<Values> {
     for (let reroutes = 0; ; reroutes++) {
       try {
         if (!this.#isFixed && this.#needsSnapshot(keys.length)) yield this.#upgrade();
-        return yield* this.#getByShard(keys);
+        return yield* this.#getByShard(keys, bytesMax);
       } catch (error) {
         yield this.#recoverRead(error, reroutes);
       }
@@ -794,7 +804,7 @@ export class DistributedView implements KeyReader {
     throw error;
   }
 
-  *#getByShard(keys: readonly Uint8Array[]): Task<Values> {
+  *#getByShard(keys: readonly Uint8Array[], bytesMax?: number): Task<Values> {
     if (keys.length === 1) {
       const shard = this.shardOfKey(keys[0]!);
       return yield* this.#getFrom(shard, [onShard(keys[0]!, shard)], true);
@@ -812,7 +822,7 @@ export class DistributedView implements KeyReader {
     const last = all.length > 1 && remote.length === 1 ? remote[0] : undefined;
     const out: Values = keys.map(() => undefined);
     const read = (shard: number, isFinal: boolean): Awaitable<void> =>
-      rejecting(() => perform(this.#getInto(out, shard, groups.get(shard)!, isFinal)));
+      rejecting(() => perform(this.#getInto(out, shard, groups.get(shard)!, isFinal, bytesMax)));
     const reads = all
       .filter((shard) => shard !== last)
       .map((shard) => read(shard, all.length === 1));
@@ -821,17 +831,28 @@ export class DistributedView implements KeyReader {
     return out;
   }
 
-  *#getInto(out: Values, shard: number, group: KeyGroup, isFinal: boolean): Task<void> {
-    const values = yield* this.#getFrom(shard, group.keys, isFinal);
+  *#getInto(
+    out: Values,
+    shard: number,
+    group: KeyGroup,
+    isFinal: boolean,
+    bytesMax?: number,
+  ): Task<void> {
+    const values = yield* this.#getFrom(shard, group.keys, isFinal, bytesMax);
     for (const [i, position] of group.positions.entries()) out[position] = values[i];
   }
 
-  *#getFrom(shard: number, keys: readonly Uint8Array[], isFinal: boolean): Task<Values> {
+  *#getFrom(
+    shard: number,
+    keys: readonly Uint8Array[],
+    isFinal: boolean,
+    bytesMax?: number,
+  ): Task<Values> {
     const isRecorded = !this.#isFixed || this.#recordsFixedReads;
     const texts = isRecorded ? keys.map(keyText) : [];
     if (this.fixed !== undefined) {
       if (isRecorded) this.#recordKeys(shard, texts);
-      return yield* awaited(this.fixed.at(shard).get(keys));
+      return yield* awaited(this.fixed.at(shard).get(keys, false, bytesMax));
     }
     const joined = this.#joined.get(shard);
     if (joined === undefined) {
@@ -841,18 +862,18 @@ export class DistributedView implements KeyReader {
       const isLast = isFinal && where !== space.placed && where !== space.index;
       this.#recordKeys(shard, texts);
       const ringRanges = ringRangesOfFirstUse(this.catalog, keys);
-      const { values } = yield* awaited(this.#join(shard, { keys, ringRanges }, isLast));
+      const { values } = yield* awaited(this.#join(shard, { keys, bytesMax, ringRanges }, isLast));
       return values;
     }
     const { state } = yield* awaited(joined.result!);
     if (this.#upgrading !== undefined) {
       yield this.#upgrading;
-      return yield* this.#getByShard(keys);
+      return yield* this.#getByShard(keys, bytesMax);
     }
     if (!keys.every((key) => hasToken(state.owned, ringTokenOfKey(this.catalog, key)!)))
       throw yield* awaited(pinIsOutdated(this.#deps.snapshots));
     this.#recordKeys(shard, texts);
-    return yield* awaited(state.get(keys));
+    return yield* awaited(state.get(keys, false, bytesMax));
   }
 
   async #coverLazily(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {
@@ -886,7 +907,12 @@ export class DistributedView implements KeyReader {
    */
   #join(
     shard: number,
-    { keys, ringRanges, prefetch }: Pick<ReadRequest, 'keys' | 'ringRanges' | 'prefetch'>,
+    {
+      keys,
+      bytesMax,
+      ringRanges,
+      prefetch,
+    }: Pick<ReadRequest, 'keys' | 'bytesMax' | 'ringRanges' | 'prefetch'>,
     isLast: boolean,
   ): Awaitable<ReadResult> {
     const { shards, snapshots } = this.#deps;
@@ -909,6 +935,7 @@ export class DistributedView implements KeyReader {
     const validatesAt = validates ? this.#timestamp : undefined;
     const request = {
       keys,
+      bytesMax,
       ringRanges,
       schema: this.schema,
       freshness,

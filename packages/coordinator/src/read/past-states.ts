@@ -18,6 +18,7 @@ import {
   type Timestamp,
   keyText,
   type CatalogView,
+  unread,
 } from '@themisdb/storage';
 import {
   coversRanges,
@@ -51,7 +52,7 @@ export interface LostState {
 }
 
 export interface PastStatesDeps extends Pick<ShardContext, 'encoderOf'> {
-  readonly env: Pick<Env, 'timers'>;
+  readonly env: Pick<Env, 'clock' | 'timers'>;
 }
 
 /** What undoes the writes to one table, on all shards. */
@@ -88,9 +89,14 @@ export class PastStates {
     this.#catalog = catalog;
   }
 
-  async get(lost: LostState, keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    const values = await this.#successorOf(lost).get(keys);
-    for (const [i, key] of keys.entries()) values[i] = await this.#valueOf(lost, key, values[i]);
+  async get(
+    lost: LostState,
+    keys: readonly Uint8Array[],
+    bytesMax?: number,
+  ): Promise<(Uint8Array | undefined)[]> {
+    const values = await this.#successorOf(lost).get(keys, false, bytesMax);
+    for (const [i, key] of keys.entries())
+      if (values[i] !== unread) values[i] = await this.#valueOf(lost, key, values[i]);
     return values;
   }
 

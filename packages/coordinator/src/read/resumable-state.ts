@@ -129,10 +129,14 @@ export class ResumableState implements ShardSnapshot, LostState {
     return new ResumableState(this.#pinned, schema, this.#origin);
   }
 
-  get(keys: readonly Uint8Array[]): Awaitable<(Uint8Array | undefined)[]> {
+  get(
+    keys: readonly Uint8Array[],
+    areExpected?: boolean,
+    bytesMax?: number,
+  ): Awaitable<(Uint8Array | undefined)[]> {
     return this.#read(
-      () => this.#pinned.get(keys),
-      (past) => past.get(this, keys),
+      () => this.#pinned.get(keys, areExpected, bytesMax),
+      (past) => past.get(this, keys, bytesMax),
     );
   }
 

@@ -106,9 +106,13 @@ export class UnconfirmedState implements Required<Omit<ShardSnapshot, 'node' | '
     return new UnconfirmedState(this.#inner.withSchema(schema), this.#reads);
   }
 
-  get(wanted: readonly Uint8Array[], areExpected?: boolean): ReturnType<Method<'get'>> {
+  get(
+    wanted: readonly Uint8Array[],
+    areExpected?: boolean,
+    bytesMax?: number,
+  ): ReturnType<Method<'get'>> {
     for (const key of wanted) this.#reads.addKey(key);
-    return this.#inner.get(wanted, areExpected);
+    return this.#inner.get(wanted, areExpected, bytesMax);
   }
 
   getOne(key: Uint8Array, isExpected: boolean): Awaitable<Uint8Array | undefined> {

@@ -145,6 +145,7 @@ export function readRecords(
   names: readonly (Uuid | IndexEntry)[],
   visible?: VisibleWrites,
   readSet?: ReadSet,
+  mayStop: boolean = false,
 ): Awaitable<(AnyRecord | undefined)[]> {
   const out: (AnyRecord | undefined)[] = new Array<AnyRecord | undefined>(names.length).fill(
     undefined,
@@ -165,14 +166,14 @@ export function readRecords(
   }
   if (missing.length === 0) return out;
   const cache = missing.length <= keptRowsMax ? cacheToFill(state, visible) : undefined;
-  const reading = state.readKeys(missing, state.stored(visible));
+  const reading = state.readKeys(missing, state.stored(visible), mayStop);
   return andThen(reading, (found) => {
     cache?.makeRoom();
     found.forEach((envelope, i) => {
       cache?.addRow(places[i]!, envelope);
       out[positions[i]!] = envelope && state.recordOf(collection, missing[i]!, envelope);
     });
-    return out;
+    return found.length < missing.length ? out.slice(0, positions[found.length]) : out;
   });
 }
 

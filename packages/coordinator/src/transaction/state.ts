@@ -7,17 +7,18 @@ import {
   noItems,
   waitUntil,
   type WaitFor,
-  type Turns,
   type Account,
 } from '@themisdb/base';
-import { themisError, type Uuid, transactionTooLarge } from '@themisdb/protocol';
-import type { CollectionInfo } from '@themisdb/catalog';
-import type {
-  Timestamp,
-  TransactionOptions,
-  WriteOrigin,
-  CollectionRules,
-  CatalogView,
+import { themisError, type Uuid, transactionTooLarge, systemNamespace } from '@themisdb/protocol';
+import { type CollectionInfo, shownNameOf } from '@themisdb/catalog';
+import {
+  type Timestamp,
+  type TransactionOptions,
+  type WriteOrigin,
+  type CollectionRules,
+  type CatalogView,
+  boundedKeysMin,
+  type Payer,
 } from '@themisdb/storage';
 import {
   type KeyText,
@@ -33,7 +34,7 @@ import type { TransactionDeps } from './deps.ts';
 import type { Effects, Locking } from '@themisdb/storage/commit';
 import { StagedLayer } from './bulk/staged-layer.ts';
 import { ReadState } from './read-state.ts';
-import type { RowGuard } from './row-guard.ts';
+import { ChargedReads } from './charged-reads.ts';
 import { StatementState } from './statement-state.ts';
 import { WriteState } from './write-state.ts';
 import type { PriorityHolder } from '../locks/retry-priority.ts';
@@ -53,9 +54,9 @@ export class TransactionState {
   readonly readOnly: boolean;
   readonly priorityLock: PriorityHolder | undefined;
   /** The caller for whom the transaction works, if any. */
-  turns: Turns = noCaller;
+  payer: Payer | undefined;
   /** Set if that caller is not trusted. */
-  rowGuard: RowGuard | undefined;
+  rowBytesMax: number | undefined;
   readonly reads: ReadState;
   /** The part that locks rows. Undefined while the transaction is optimistic. */
   locks: PessimisticLocks | undefined;
@@ -72,6 +73,7 @@ export class TransactionState {
   preferredToken: bigint | undefined;
   #status: Status = 'open';
   #memory: Account | undefined;
+  #chargedReads: ChargedReads | undefined;
   #lastPlace: RecordPlace | undefined;
   #lastKey: { readonly key: string; readonly place: RecordPlace } | undefined;
   // These are created on first use, because most transactions only read.
@@ -132,12 +134,24 @@ export class TransactionState {
     return layers.length === 0 ? view : new StagedReader(view, layers);
   }
 
-  /** Reads keys whose number the caller can choose. */
+  /** Reads keys whose number the caller can choose. See `ChargedReads`. */
   readKeys(
     keys: readonly Uint8Array[],
     reader: KeyReader = this.stored(),
+    mayStop: boolean = false,
   ): ReturnType<KeyReader['get']> {
-    return this.rowGuard === undefined ? reader.get(keys) : this.rowGuard.read(reader, keys);
+    if (keys.length <= boundedKeysMin) return reader.get(keys);
+    return (this.#chargedReads ??= new ChargedReads(this.payer)).read(reader, keys, mayStop);
+  }
+
+  /** @throws LIMIT_EXCEEDED if the caller may not write so large a row. */
+  mustAdmitRow(collection: CollectionInfo, bytes: number): void {
+    const max = this.rowBytesMax;
+    if (max === undefined || bytes <= max || collection.namespace === systemNamespace) return;
+    throw themisError('LIMIT_EXCEEDED', {
+      message: `the row of ${shownNameOf(collection)} would take ${bytes} bytes, but a browser may write only ${max}; let your server write it, or raise the setting limits.tokenRowBytesMax`,
+      details: { limit: 'row', max, sqlstate: '54000' },
+    });
   }
 
   get layers(): readonly StagedLayer[] {
@@ -230,7 +244,7 @@ export class TransactionState {
 
   /** Returns a time slice whose pauses end with an error once the transaction is cancelled or has ended. */
   timeSlice(): TimeSlice {
-    return TimeSlice.forCaller(this.deps.env, this.turns, async (turn) => {
+    return TimeSlice.forCaller(this.deps.env, this.payer ?? {}, async (turn) => {
       await this.waitFor(turn);
       this.mustBeOpen();
     });
@@ -372,11 +386,9 @@ export class TransactionState {
     this.heldTables?.close();
     this.#statements?.close();
     this.#memory?.close();
-    this.rowGuard?.close();
+    this.#chargedReads?.close();
   }
 }
-
-const noCaller: Turns = {};
 
 type Status = 'open' | 'committing' | 'committed' | 'rolled-back';
 

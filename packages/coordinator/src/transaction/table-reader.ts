@@ -1,4 +1,11 @@
-import { type Awaitable, type Value, rejecting, noItems } from '@themisdb/base';
+import {
+  type Awaitable,
+  type Value,
+  rejecting,
+  noItems,
+  PartSize,
+  thresholds,
+} from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import { packRuns } from '@themisdb/kv';
 import type { Uuid } from '@themisdb/protocol';
@@ -45,6 +52,8 @@ import { readCollectionVersion } from './reader.ts';
 import { measureIndex, searchIndex, tryLocalIndex } from './search.ts';
 import type { TransactionState } from './state.ts';
 import { scanRegion } from '../read/scans.ts';
+
+const firstSingleReads = 16;
 
 /** Implements `TableReader` by choosing between the present and an earlier time. */
 export class StoreTableReader implements TableReader {
@@ -97,25 +106,37 @@ export class StoreTableReader implements TableReader {
     }
   }
 
-  getMany(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]> {
-    if (this.#table.shardKey !== undefined && names.some((name) => this.#isFormer(name)))
-      return Promise.all(
-        names.map(async (name) => this.get(typeof name === 'string' ? name : name.uuid)),
-      );
+  getMany(
+    names: readonly (Uuid | IndexEntry)[],
+    mayStop = false,
+  ): Awaitable<(StoredRecord | undefined)[]> {
     return rejecting(() => {
-      this.#state.mustBeOpen();
-      return this.#state.reads.asOf === undefined
-        ? reader.readRecords(this.#state, this.#table, names, this.#snapshot, this.#readSet)
-        : Promise.all(
-            names.map((name) =>
-              asOf.readRecord(
-                this.#state,
-                this.#table,
-                typeof name === 'string' ? name : name.uuid,
-              ),
-            ),
-          );
+      const state = this.#state;
+      state.mustBeOpen();
+      const hasFormer =
+        this.#table.shardKey !== undefined && names.some((name) => this.#isFormer(name));
+      return hasFormer || state.reads.asOf !== undefined
+        ? this.#getEach(names, mayStop)
+        : reader.readRecords(state, this.#table, names, this.#snapshot, this.#readSet, mayStop);
     });
+  }
+
+  async #getEach(
+    names: readonly (Uuid | IndexEntry)[],
+    mayStop: boolean,
+  ): Promise<(StoredRecord | undefined)[]> {
+    const records: (StoredRecord | undefined)[] = [];
+    const size = new PartSize(firstSingleReads, thresholds.batchRows, thresholds.fetchedBytes);
+    for (let bytes = 0; records.length < names.length; size.note(records.length, bytes)) {
+      if (mayStop && bytes >= thresholds.fetchedBytes) break;
+      const part = names.slice(records.length, records.length + size.count);
+      const reads = part.map(async (name) => this.get(typeof name === 'string' ? name : name.uuid));
+      for (const record of await Promise.all(reads)) {
+        records.push(record);
+        bytes += record?.byteLength ?? 0;
+      }
+    }
+    return records;
   }
 
   #isFormer(name: Uuid | IndexEntry): boolean {

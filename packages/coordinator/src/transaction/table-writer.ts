@@ -56,7 +56,7 @@ export class StoreTableWriter implements TableWriter {
   }
 
   async prefetch(uuids: readonly Uuid[]): Promise<number> {
-    const records = await this.#transaction.reader(this.#table).getMany(uuids);
+    const records = await this.#transaction.reader(this.#table).getMany(uuids, true);
     return records.reduce((bytes, record) => bytes + (record?.byteLength ?? 0), 0);
   }
 

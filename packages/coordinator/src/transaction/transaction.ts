@@ -1,4 +1,4 @@
-import { preciseNowMs, rejecting, type Awaitable, type Turns, type Account } from '@themisdb/base';
+import { preciseNowMs, rejecting, type Awaitable, type Account } from '@themisdb/base';
 import { type TokenRange } from '@themisdb/sharding';
 import { rangeOfNamespace, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { beingChanged } from '@themisdb/storage/catalog';
@@ -16,15 +16,14 @@ import {
   type Timestamp,
   type Transaction,
   type Writer,
-  type RowLimits,
   type TableReader,
   type TableWriter,
   type TransactionConstraints,
   validatedError,
   type WriterSight,
+  type Payer,
 } from '@themisdb/storage';
 import { mustHaveUnusedKeys, findIdempotencyRecord } from './idempotency.ts';
-import { RowGuard } from './row-guard.ts';
 import type { TransactionState } from './state.ts';
 import { TransactionWriter } from './write/writer.ts';
 import { keepNetChanges } from './bulk/net-changes.ts';
@@ -354,12 +353,12 @@ export class StoreTransaction implements Transaction {
     this.#state.chargeTo(memory);
   }
 
-  limitRows(limits: RowLimits): void {
-    this.#state.rowGuard ??= new RowGuard(limits, this.#state.deps.env.random);
+  limitRows(bytesMax: number): void {
+    this.#state.rowBytesMax ??= bytesMax;
   }
 
-  writeAs(writer: Writer, turns?: Turns, sight?: WriterSight): void {
-    if (turns !== undefined) this.#state.turns = turns;
+  writeAs(writer: Writer, payer?: Payer, sight?: WriterSight): void {
+    this.#state.payer = payer;
     this.#state.origin.writer = writer;
     this.#state.origin.sight = sight;
   }

@@ -26,7 +26,7 @@ export interface TokenLimits {
   readonly tokenIdleMs: number;
   /** See `StatementSlots`. */
   readonly tokenConcurrencyMax: number;
-  /** See `RowGuard`. */
+  /** See `Transaction.limitRows`. */
   readonly tokenRowBytesMax: number;
 }
 

@@ -409,28 +409,46 @@ export class RowFilter implements TableReader, ReadPolicy {
     return undefined;
   }
 
-  getMany(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]> {
+  getMany(
+    names: readonly (Uuid | IndexEntry)[],
+    mayStop?: boolean,
+  ): Awaitable<(StoredRecord | undefined)[]> {
     return rejecting(() => {
       const listing = this.#deps.visibleRows()?.list(this);
-      return listing?.then((listed) => this.#getListed(names, listed)) ?? this.#getAll(names);
+      return (
+        listing?.then((listed) => this.#getListed(names, listed, mayStop)) ??
+        this.#getAll(names, mayStop)
+      );
     });
   }
 
-  #getAll(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]> {
-    return andThen(this.#all.getMany(names), (records) => this.#masked(records));
+  #getAll(
+    names: readonly (Uuid | IndexEntry)[],
+    mayStop?: boolean,
+  ): Awaitable<(StoredRecord | undefined)[]> {
+    return andThen(this.#all.getMany(names, mayStop), (records) => this.#masked(records));
   }
 
   /** Fetches only the rows that the policy has listed as visible, if it has. */
   async #getListed(
     names: readonly (Uuid | IndexEntry)[],
     listed: ReadonlySet<Uuid> | undefined,
+    mayStop?: boolean,
   ): Promise<(StoredRecord | undefined)[]> {
     const isWanted = names.map(
       (name) => listed?.has(typeof name === 'string' ? name : name.uuid) !== false,
     );
-    const records = await this.#getAll(names.filter((_, i) => isWanted[i]));
+    const records = await this.#getAll(
+      names.filter((_, i) => isWanted[i]),
+      mayStop,
+    );
+    const found: (StoredRecord | undefined)[] = [];
     let next = 0;
-    return isWanted.map((wanted) => (wanted ? records[next++] : undefined));
+    for (const wanted of isWanted) {
+      if (wanted && next === records.length) break;
+      found.push(wanted ? records[next++] : undefined);
+    }
+    return found;
   }
 
   /** Under a compiled policy, it goes on until it would be cheaper to sort the candidates, or to list the visible rows. */

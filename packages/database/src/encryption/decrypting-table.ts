@@ -69,8 +69,13 @@ export class DecryptingReader implements TableReader {
     return this.#decryption.decrypted(await this.#inner.get(uuid));
   }
 
-  async getMany(names: readonly (Uuid | IndexEntry)[]): Promise<(StoredRecord | undefined)[]> {
-    return (await this.#inner.getMany(names)).map((record) => this.#decryption.decrypted(record));
+  async getMany(
+    names: readonly (Uuid | IndexEntry)[],
+    mayStop?: boolean,
+  ): Promise<(StoredRecord | undefined)[]> {
+    return (await this.#inner.getMany(names, mayStop)).map((record) =>
+      this.#decryption.decrypted(record),
+    );
   }
 
   fetch(entry: IndexEntry): Promise<StoredRecord | undefined> {

@@ -1,4 +1,4 @@
-import { hasCode, thresholds, type TimeSlice } from '@themisdb/base';
+import { hasCode, thresholds, type TimeSlice, PartSize } from '@themisdb/base';
 import {
   atItem,
   itemErrorToBody,
@@ -36,17 +36,18 @@ export function getEntities(
     const results: (StoredRecord | FailedItem)[] = [];
     let bytes = 0;
     let isCatalogChecked = false;
+    const size = new PartSize(readItemsMax, readItemsMax, readBytesMax);
     while (results.length < references.length) {
       if (results.length > 0 && slice.isOver) await slice.next();
-      const targets = nextTargets(references, results.length, readBytesMax, slice, (reference) =>
+      const targets = nextTargets(references, results.length, size.count, slice, (reference) =>
         resolveReference(transaction.catalog, session.namespace, reference),
       );
       if (!isCatalogChecked && targets.some(isUnknownName)) {
         await session.mustHaveCurrentCatalog(transaction);
         isCatalogChecked = true;
       }
-      const records = await readTargets(transaction, targets);
-      for (const [i, target] of targets.entries()) {
+      const records = await readTargets(transaction, targets, size);
+      for (const [i, target] of targets.slice(0, records.length).entries()) {
         bytes += records[i]?.byteLength ?? 0;
         if ('error' in target) results.push(target);
         else results.push(records[i] ?? { error: itemErrorToBody(entityNotFound(target)) });
@@ -57,26 +58,21 @@ export function getEntities(
   });
 }
 
-/**
- * Resolves the items from `start` on that are to be read together. The size of a record is unknown until it is in
- * memory, so their number follows the sizes that were last seen in their collections.
- */
-function nextTargets<Item, Found extends Pick<Target, 'collection'>>(
+/** Resolves the items from `start` on that are to be read together. */
+function nextTargets<Item, Found extends object>(
   items: readonly Item[],
   start: number,
-  bytesMax: number,
+  count: number,
   slice: TimeSlice,
   resolve: (item: Item) => Found,
 ): (Found | FailedItem)[] {
   const targets: (Found | FailedItem)[] = [];
-  const end = Math.min(items.length, start + readItemsMax);
-  for (let i = start, bytes = 0; i < end && bytes < bytesMax; i++) {
+  const end = Math.min(items.length, start + count);
+  for (let i = start; i < end; i++) {
     const target = attempt(() => resolve(items[i]!));
     targets.push(target);
     // Only errors are slow, because they look for a similar name.
-    if ('error' in target) {
-      if (slice.isOver) break;
-    } else if ('uuid' in target) bytes += recordBytes.get(target.collection) ?? recordBytesAtFirst;
+    if ('error' in target && slice.isOver) break;
   }
   return targets;
 }
@@ -89,21 +85,18 @@ export function writeEntities(
   let [readStart, readEnd] = [0, 0];
   let targets: readonly (PutTarget | FailedItem)[] = [];
   let resolvedIn: Catalog | undefined;
+  const size = new PartSize(readItemsMax, readItemsMax, thresholds.fetchedBytes);
   return writeBatch(session, items, atomic, async (transaction, item, i) => {
     if (i === 0 || i === readEnd) {
       resolvedIn = transaction.catalog;
-      // Records that are read ahead are not charged, so they must be few.
-      targets = nextTargets(items, i, thresholds.fetchedBytes, session.timeSlice(), (each) =>
+      targets = nextTargets(items, i, size.count, session.timeSlice(), (each) =>
         putTarget(transaction.catalog, session.namespace, each),
       );
       [readStart, readEnd] = [i, i + targets.length];
       // Each write starts with a read, and the transaction caches recent reads, so one round trip serves many items.
       // No permission is checked: the caller may have write access only, and these records are not returned.
       if (items.length > 1)
-        await readTargets(
-          withoutAuthorization(transaction),
-          targets.filter((target) => 'uuid' in target),
-        );
+        readEnd = i + (await readTargets(withoutAuthorization(transaction), targets, size)).length;
     }
     const resolved = targets[i - readStart]!;
     const target =
@@ -125,9 +118,6 @@ export function writeEntities(
 
 const readItemsMax = 1000;
 const readBytesMax = 16 * 1024 * 1024;
-/** The expected size of the records of each collection: the largest of the last read, or a fraction of earlier ones. */
-const recordBytes = new WeakMap<CollectionInfo, number>();
-const recordBytesAtFirst = 1024 * 1024;
 const fewTargets = 8;
 
 /** Removes many entities in one transaction; each result describes the removed version. */
@@ -165,15 +155,17 @@ function attempt<Result extends object>(run: () => Result): Result | FailedItem 
   }
 }
 
-/** Reads the targets with one request per collection; the results keep the order of the targets. */
+/** Reads the targets with one request per collection. The results have their order, and end early if they are large. */
 async function readTargets(
   transaction: Transaction,
-  targets: readonly (Target | FailedItem)[],
+  targets: readonly (PutTarget | FailedItem)[],
+  size: PartSize,
 ): Promise<(StoredRecord | undefined)[]> {
+  let end = targets.length;
   const out: (StoredRecord | undefined)[] = new Array<StoredRecord | undefined>(targets.length);
   const groups = new Map<number, number[]>();
   targets.forEach((target, i) => {
-    if ('error' in target) return;
+    if (!('uuid' in target)) return;
     const group = groups.get(target.collection.id);
     if (group === undefined) groups.set(target.collection.id, [i]);
     else group.push(i);
@@ -183,10 +175,9 @@ async function readTargets(
     const uuids = places.map((place) => (targets[place] as Target).uuid);
     // A repeated reference is read once, so that a short request cannot read gigabytes.
     const distinct = uuids.length <= fewTargets ? uuids : [...new Set(uuids)];
-    const records = await transaction.reader(collection).getMany(distinct);
-    let largest = (recordBytes.get(collection) ?? recordBytesAtFirst) >> 3;
-    for (const record of records) largest = Math.max(largest, record?.byteLength ?? 0);
-    recordBytes.set(collection, largest);
+    const records = await transaction.reader(collection).getMany(distinct, true);
+    if (records.length < distinct.length)
+      end = Math.min(end, places[uuids.indexOf(distinct[records.length]!)]!);
     if (distinct.length === uuids.length)
       records.forEach((record, i) => (out[places[i]!] = record));
     else {
@@ -195,6 +186,9 @@ async function readTargets(
     }
   });
   await Promise.all(reads);
+  out.length = end;
+  const bytes = out.reduce((sum, record) => sum + (record?.byteLength ?? 0), 0);
+  size.note(end, bytes, end < targets.length);
   return out;
 }
 

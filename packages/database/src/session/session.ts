@@ -229,11 +229,7 @@ export class Session implements TransactionSource {
       transaction.chargeTo?.(this.openAccount(accountKinds.transaction));
     transaction.writeAs?.(caller, this, this);
     const rowBytesMax = database.tokenLimitsOf(caller)?.tokenRowBytesMax;
-    if (rowBytesMax !== undefined)
-      transaction.limitRows?.({
-        rowBytesMax,
-        leaseMemory: () => this.openAccount(accountKinds.fetched),
-      });
+    if (rowBytesMax !== undefined) transaction.limitRows?.(rowBytesMax);
     if (encryptedNamespaces(transaction.catalog).size > 0)
       return new DecryptingTransaction(transaction, this, database.cipher);
     return caller.principal.type === 'unrestricted' &&

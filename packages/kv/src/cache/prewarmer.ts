@@ -1,5 +1,5 @@
 import { failShared } from '@themisdb/base/shared-state';
-import { isThemisError, prefixEnd } from '@themisdb/base';
+import { isThemisError, prefixEnd, PartSize } from '@themisdb/base';
 import type { KvEngine, KvEntry, KvRange } from '../engine.ts';
 import { hashKey } from '../hash-key.ts';
 import { contentBytes } from './cached-range.ts';
@@ -100,16 +100,14 @@ export class Prewarmer {
    */
   async #read({ gte, lt }: KvRange, region: Region): Promise<void> {
     const { engine, freeBytes, pause } = this.#options;
-    for (let from = gte, limit = 4; region.misses > 0 && freeBytes() > stepBytes;) {
+    const size = new PartSize(4, stepEntriesMax, stepBytes);
+    for (let from = gte; region.misses > 0 && freeBytes() > stepBytes;) {
+      const limit = size.count;
       const entries: KvEntry[] = [];
       for await (const batch of engine.scan({ gte: from, lt }, { limit })) entries.push(...batch);
       if (entries.length < limit) return;
       from = successor(entries.at(-1)!.key);
-      limit = Math.min(
-        stepEntriesMax,
-        2 * limit,
-        Math.ceil((limit * stepBytes) / contentBytes(entries)),
-      );
+      size.note(limit, contentBytes(entries));
       await pause?.();
     }
   }

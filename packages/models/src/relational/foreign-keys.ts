@@ -6,6 +6,7 @@ import {
   type Value,
   type ValueObject,
   type Awaitable,
+  PartSize,
 } from '@themisdb/base';
 import { columnOfAttribute, themisError, type Uuid } from '@themisdb/protocol';
 import { tokenOf, uuidOfKey } from '@themisdb/sharding';
@@ -229,18 +230,17 @@ async function findTargets(
     }
   }
   const sorted = [...wanted.values()].sort((a, b) => a.token - b.token);
-  for (let count = firstTargetsRead; sorted.length > 0;) {
-    const some = sorted.splice(0, count);
+  const size = new PartSize(firstTargetsRead, thresholds.batchRows, thresholds.fetchedBytes);
+  while (sorted.length > 0) {
+    const some = sorted.splice(0, size.count);
     const found = await transaction.reader(key.to).getMany(some.map(({ uuid }) => uuid));
-    let bytes = 1;
+    let bytes = 0;
     for (const [i, target] of found.entries()) {
       bytes += target?.byteLength ?? 0;
       for (const { row, match } of some[i]!.referrers)
         if (target === undefined || !matches(key.to, target, match)) open.add(row);
     }
-    count = Math.ceil(
-      Math.min(thresholds.batchRows, 4 * count, (count * thresholds.fetchedBytes) / bytes),
-    );
+    size.note(some.length, bytes);
   }
 }
 

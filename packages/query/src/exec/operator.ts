@@ -1,5 +1,5 @@
 import type { Columns } from '@themisdb/columnar';
-import type { Awaitable, Value, Env, Steps } from '@themisdb/base';
+import type { Awaitable, Value, Env, Steps, PartSize } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Transaction, TableWriter } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
@@ -133,6 +133,8 @@ export interface Execution {
   ): T | Promise<T>;
   /** Runs `steps` to completion in time slices. */
   finish<T>(steps: Steps<T>): Promise<T>;
+  /** How many records of a table this execution fetches together. */
+  fetchSize(table: CollectionInfo): PartSize;
   /** Reports the progress of a long operation, for the list of running queries. */
   report(progress: string): void;
   /** The time and memory budget that another node may use for a fragment of this query. */

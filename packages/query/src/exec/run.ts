@@ -1,3 +1,4 @@
+import { newFetchSize } from './scans/fetch-records.ts';
 import {
   type Env,
   type HeapConsumer,
@@ -13,6 +14,7 @@ import {
   TimeSlice,
   Account,
   type AccountOwner,
+  type PartSize,
 } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { isErrorCode, errorSpec, themisError, accountKinds } from '@themisdb/protocol';
@@ -98,6 +100,7 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
   readonly counters: Counters;
   readonly #settings: ExecutionSettings;
   readonly #options: ExecutionOptions;
+  #fetchSizes: Map<number, PartSize> | undefined;
   #shared: Map<number, unknown> | undefined;
   readonly #slice: TimeSlice;
   #listIndexes: ExecutionServices['listIndexes'] | undefined;
@@ -159,6 +162,12 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
     if (this.#written?.table !== table)
       this.#written = { table, writer: this.transaction.writer(table) };
     return this.#written.writer;
+  }
+
+  fetchSize({ id }: CollectionInfo): PartSize {
+    const sizes = (this.#fetchSizes ??= new Map<number, PartSize>());
+    if (!sizes.has(id)) sizes.set(id, newFetchSize());
+    return sizes.get(id)!;
   }
 
   withNewestWrites<T>(work: () => Awaitable<T>): Awaitable<T> {

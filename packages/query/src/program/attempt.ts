@@ -29,7 +29,7 @@ import {
 import { type Counters, noCounts } from '../exec/operator.ts';
 import { type ExecutionServices, RunContext } from '../exec/run-context.ts';
 import { asQueryError } from '../exec/run.ts';
-import { fetchPart } from '../exec/scans/fetch-records.ts';
+import { fetchPart, newFetchSize } from '../exec/scans/fetch-records.ts';
 import type { SearchReads } from './search-reads.ts';
 
 /** A part of a pipeline that takes one row at a time, and may overwrite it. It returns true once no further row is wanted. */
@@ -264,14 +264,17 @@ export class Attempt implements ExecutionServices {
     if (uuids.length > this.#rowsLeft) throw tooLarge;
     if (this.#waits !== undefined || uuids.length > keysAtOnceMax)
       return uuids.map((uuid) => this.record(table, uuid));
-    const reading = this.reader(table).getMany(uuids);
+    const reading = this.reader(table).getMany(uuids, true);
+    if (!(reading instanceof Promise) && reading.length < uuids.length) throw tooLarge;
     if (!(reading instanceof Promise) && !this.#isMissForced()) return reading;
     const records = this.#recordsOf(table);
     for (const uuid of uuids) records.set(uuid, missing);
     this.waitFor(
-      Promise.resolve(reading).then((found) =>
-        uuids.forEach((uuid, i) => records.set(uuid, found[i])),
-      ),
+      Promise.resolve(reading).then((found) => {
+        // The records that were too large to come with these are fetched by the next attempt.
+        for (const uuid of uuids.slice(found.length)) records.delete(uuid);
+        found.forEach((record, i) => records.set(uuids[i]!, record));
+      }),
     );
     return noItems;
   }
@@ -299,10 +302,10 @@ export class Attempt implements ExecutionServices {
   async #load(table: CollectionInfo, wanted: readonly Uuid[]): Promise<void> {
     const records = this.#recordsOf(table);
     const uuids = wanted.filter((uuid) => !records.has(uuid));
+    const size = newFetchSize();
+    const run = { transaction: this.transaction, fetchSize: () => size };
     for (let start = 0; start < uuids.length && !this.#waits!.isTooLarge;)
-      for (const record of await fetchPart(table, uuids, start, {
-        transaction: this.transaction,
-      })) {
+      for (const record of await fetchPart(table, uuids, start, run)) {
         records.set(uuids[start++]!, record);
         this.noteFetched(record?.byteLength ?? 0);
       }

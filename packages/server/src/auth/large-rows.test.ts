@@ -1,6 +1,6 @@
-// The rows that a browser writes and fetches take a bounded amount of memory. See `RowGuard`.
+// The rows that a browser writes, and those that any caller fetches, take a bounded amount of memory. See `ChargedReads`.
 import { makeMemoryEngine, scanBatchBytes, type KvEngine } from '@themisdb/kv';
-import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, afterEach, describe, expect, onTestFinished, test, vi, beforeAll } from 'vitest';
 import { RequestContext } from '../http/routing/request-context.ts';
 import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
 import { startTestServer, type TestResponse } from '../testing/test-server.ts';
@@ -44,7 +44,7 @@ afterAll(async () => {
 });
 
 type Request = () => Promise<TestResponse>;
-const headers = { authorization: `Bearer ${token}` };
+let headers = { authorization: `Bearer ${token}` };
 const post = (path: string, json: object): Promise<TestResponse> =>
   server.send('POST', path, { json, headers });
 const sql = (query: string): Promise<TestResponse> => post('/query/sql', { query });
@@ -85,25 +85,45 @@ describe('a browser cannot store a large row', () => {
   });
 });
 
-describe('a read of many keys', () => {
-  const engines = Object.getPrototypeOf(makeMemoryEngine()) as KvEngine;
+const program = `Basic ${btoa(`root:${password}`)}`;
+await admin.query(`CREATE TABLE texts (words tsvector, s text); CREATE INDEX ON texts USING gin (words);
+  INSERT INTO texts SELECT 'w', repeat('a', 300000) FROM generate_series(1, 80); GRANT SELECT ON texts TO web`);
+const largeBytes = 2_000_000;
+await admin.query(`INSERT INTO c (_key, doc) SELECT 'large' || g, jsonb_build_object('s', repeat('a', ${largeBytes}))
+  FROM generate_series(1, 60) g`);
+
+const engines = Object.getPrototypeOf(makeMemoryEngine()) as KvEngine;
+
+/** Returns the response, and the number of rows that each read of the engine has returned. */
+async function readsOf(request: Request): Promise<[TestResponse, number[]]> {
+  const multiGet = vi.spyOn(engines, 'multiGet');
+  const response = await request();
+  const counts = multiGet.mock.results.map(
+    ({ value }) =>
+      (value as (Uint8Array | undefined)[]).filter((row) => row && row.length > storedBytes).length,
+  );
+  return [response, counts];
+}
+
+test('a read of the hits of a search begins small, and then follows the size of their rows', async () => {
+  const [response, counts] = await readsOf(() =>
+    sql(`SELECT sum(length(texts::text)) FROM texts WHERE words @@ 'w'`),
+  );
+  expect(response.status).toBe(200);
+  const [first, ...later] = counts.filter((count) => count > 0);
+  expect([first, Math.max(...later)]).toEqual([32, Math.ceil(scanBatchBytes / 300_000)]);
+});
+
+describe.each([
+  ['a browser', headers.authorization],
+  ['a program', program],
+])('a read of many keys by %s', (_, authorization) => {
+  beforeAll(() => void (headers = { authorization }));
   const documents = ids.map((id) => ({ _key: `k${id}` }));
   const requests: [string, Request][] = [
     ['an import', () => importing('?on_duplicate=ignore', documents)],
     ['DOCUMENT()', () => aql('FOR i IN 0..999 RETURN DOCUMENT(c, CONCAT("k", i)).n')],
   ];
-
-  /** Returns the response, and the number of rows that each read of the engine has returned. */
-  async function readsOf(request: Request): Promise<[TestResponse, number[]]> {
-    const multiGet = vi.spyOn(engines, 'multiGet');
-    const response = await request();
-    const counts = multiGet.mock.results.map(
-      ({ value }) =>
-        (value as (Uint8Array | undefined)[]).filter((row) => row && row.length > storedBytes)
-          .length,
-    );
-    return [response, counts];
-  }
 
   test.each(requests)('is made in parts, whose charge ends with %s', async (_, request) => {
     const before = memory.used;
@@ -125,21 +145,7 @@ describe('a read of many keys', () => {
     );
   });
 
-  test('of the hits of a search begins small, and then follows the size of their rows', async () => {
-    await admin.query(`CREATE TABLE texts (words tsvector, s text); CREATE INDEX ON texts USING gin (words);
-      INSERT INTO texts SELECT 'w', repeat('a', 300000) FROM generate_series(1, 80); GRANT SELECT ON texts TO web`);
-    const [response, counts] = await readsOf(() =>
-      sql(`SELECT sum(length(texts::text)) FROM texts WHERE words @@ 'w'`),
-    );
-    expect(response.status).toBe(200);
-    const [first, ...later] = counts.filter((count) => count > 0);
-    expect([first, Math.max(...later)]).toEqual([32, Math.ceil(scanBatchBytes / 300_000)]);
-  });
-
   test('has only a few of the large rows of others in a part, even if it names them last', async () => {
-    const largeBytes = 2_000_000;
-    await admin.query(`INSERT INTO c (_key, doc) SELECT 'large' || g, jsonb_build_object('s', repeat('a', ${largeBytes}))
-      FROM generate_series(1, 60) g`);
     const others = memory.lease();
     onTestFinished(() => others.close());
     others.add(memory.max - memory.used - 5_000_000);
@@ -152,5 +158,29 @@ describe('a read of many keys', () => {
     // About five are read. More than 40 are less likely than one in a billion.
     expect(large.length).toBeGreaterThan(0);
     expect(large.length).toBeLessThanOrEqual(40);
+  });
+
+  test.each<[string, Request, unknown]>([
+    [
+      'a join',
+      () =>
+        sql(
+          `SELECT count(*)::int FROM generate_series(1, 60) g JOIN c ON _key = 'large' || g WHERE doc ? 's'`,
+        ),
+      [[60]],
+    ],
+    [
+      'a list of keys',
+      () =>
+        sql(
+          `SELECT count(*)::int FROM c WHERE _key = ANY (ARRAY(SELECT 'large' || generate_series(1, 60))) AND doc ? 's'`,
+        ),
+      [[60]],
+    ],
+  ])('of large rows needs less memory than they take, in %s', async (_, request, rows) => {
+    const others = memory.lease();
+    onTestFinished(() => others.close());
+    others.add(memory.max - memory.used - 50 * largeBytes);
+    expect((await request()).json).toMatchObject({ rows });
   });
 });

@@ -1,5 +1,4 @@
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { silentLog, ThemisError, type LogLevel } from '@themisdb/base';
 import { unrestricted, isAllowed } from '@themisdb/database';
 import { errorCatalog, themisError, type ErrorCode } from '@themisdb/protocol';
@@ -106,7 +105,11 @@ test('a bug in a handler returns INTERNAL, is logged with the request id, and do
     metrics: new ServerMetrics(),
     access: { snapshot: { isOpen: true } },
     authenticator: { authenticate: () => unrestricted },
-    database: { isBrowser: () => false, queries: { admit() {} }, statementSlots: { leave() {} } },
+    database: {
+      isBrowser: () => false,
+      queries: { scheduler: { admit() {} } },
+      statementSlots: { leave() {} },
+    },
     isAllowed,
     cluster: { replica: {}, shards: new Map(), nodes: { regionOf: () => undefined } },
     data: { replica: { isAlone: true }, shards: new Map() },

@@ -12,7 +12,7 @@ import { CommittedRecord } from '../format/record.ts';
 import { rangeOf, type KeySpace } from '../format/keys.ts';
 import { decodeBlock } from '../series/block.ts';
 import { columnsAt, definitionAt, nameAt } from '../catalog/layout-history.ts';
-import type { Awaitable } from '@themisdb/base';
+import { type Awaitable, PartSize } from '@themisdb/base';
 import type { KeyRange } from '../index/range.ts';
 
 /** A change that matches a request's filter. */
@@ -167,10 +167,9 @@ export async function changesPage(
   const changes: Change[] = [];
   let bytes = 0;
   let done = 0;
-  while (done < found.length) {
-    // The sizes so far predict how many more documents fit.
-    const count = bytes === 0 ? 32 : Math.ceil((done * pageBytesMax) / bytes);
-    const part = found.slice(done, done + count);
+  const size = new PartSize(32, Infinity, pageBytesMax);
+  for (; done < found.length; size.note(done, bytes)) {
+    const part = found.slice(done, done + size.count);
     const records = await readVersions(source, part, 'document');
     const earlier = await readVersions(source, part, 'previous');
     const keyless = part.filter(

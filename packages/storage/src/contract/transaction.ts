@@ -1,4 +1,12 @@
-import type { Awaitable, ByteWriter, Value, ValueObject, Turns, Account } from '@themisdb/base';
+import type {
+  Awaitable,
+  ByteWriter,
+  Value,
+  ValueObject,
+  Turns,
+  Account,
+  AccountKind,
+} from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { type TokenRange } from '@themisdb/sharding';
 import type {
@@ -435,12 +443,12 @@ export interface Transaction extends TransactionControl {
    */
   chargeTo?(memory: Account): void;
   /**
-   * For an untrusted caller. Only the first call has an effect, so the limits also hold for stored code that runs as another role.
+   * For an untrusted caller: a write of a larger row throws LIMIT_EXCEEDED. Only the first call has an effect, so the limit also holds for stored code that runs as another role.
    * Wrappers of a transaction omit this method.
    */
-  limitRows?(limits: RowLimits): void;
-  /** Names the user whom defaults and checks see as the writer, and in whose turns a long write runs. Wrappers of a transaction omit this method. */
-  writeAs?(writer: Writer, turns?: Turns, sight?: WriterSight): void;
+  limitRows?(bytesMax: number): void;
+  /** Names the user whom defaults and checks see as the writer, and who pays for its time and its large reads. Wrappers of a transaction omit this method. */
+  writeAs?(writer: Writer, payer?: Payer, sight?: WriterSight): void;
 }
 
 /** A table or another collection, as a transaction has opened it. */
@@ -464,8 +472,16 @@ export interface TableReader extends OpenTable {
    */
   among?(rows: ReadonlyMap<Uuid, IndexEntry>, wanted: number): TableReader;
   get(uuid: Uuid): Awaitable<StoredRecord | undefined>;
-  /** Returns the records in the same order. An entry of one of the collection's indexes is cheaper than its uuid. */
-  getMany(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]>;
+  /**
+   * Returns the records in the same order. An entry of one of the collection's indexes is cheaper than its uuid.
+   *
+   * @param mayStop Lets the result end early if the records are large, but not before the first.
+   * @throws QUERY_MEMORY, TOO_MANY_REQUESTS if the records do not fit into the caller's memory.
+   */
+  getMany(
+    names: readonly (Uuid | IndexEntry)[],
+    mayStop?: boolean,
+  ): Awaitable<(StoredRecord | undefined)[]>;
   /** Returns the record to which an entry of one of the collection's indexes belongs. */
   fetch(entry: IndexEntry): Awaitable<StoredRecord | undefined>;
   /** Returns the entry that has these values in all fields of a unique index. They must pass `isUniqueLookup`. */
@@ -747,11 +763,9 @@ export interface Writer {
   readonly principal: { readonly type: string; readonly name?: string };
 }
 
-export interface RowLimits {
-  /** A write of a larger row throws LIMIT_EXCEEDED. */
-  readonly rowBytesMax: number;
-  /** Opens an account to which a read of many keys is charged. */
-  leaseMemory(): Account;
+/** The caller for whom a transaction works. */
+export interface Payer extends Turns {
+  openAccount(kind: AccountKind): Account;
 }
 
 /** Limits the names that a rule resolves to those that the writer may know. */

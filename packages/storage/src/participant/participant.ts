@@ -202,7 +202,7 @@ export class Participant implements Shard {
   }
 
   #pin(
-    { keys, ringRanges, schema, isPartOfSnapshot }: ReadRequest,
+    { keys, bytesMax, ringRanges, schema, isPartOfSnapshot }: ReadRequest,
     atArrival: readonly Prepared[],
     confirm: ShardSnapshot['confirm'] | undefined,
   ): Awaitable<ReadResult> {
@@ -224,7 +224,7 @@ export class Participant implements Shard {
     if (isPartOfSnapshot === true) pinned.mayLackDecision = () => true;
     const state = new StateReader(context, pinned, schema, this.#fragments);
     return settle(
-      () => state.get(keys),
+      () => state.get(keys, false, bytesMax),
       (values) => ({ state, values }),
       (error) => {
         state.release();

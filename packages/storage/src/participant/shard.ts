@@ -243,6 +243,8 @@ export interface WaitReport {
 export interface ReadRequest {
   readonly proof?: LeadershipProof | undefined;
   readonly keys: readonly Uint8Array[];
+  /** See `ShardSnapshot.get`. */
+  readonly bytesMax?: number | undefined;
   /** The ring ranges that the caller is about to scan. The shard must own them. */
   readonly ringRanges: readonly TokenRange[];
   readonly schema: SchemaVersions;
@@ -332,8 +334,13 @@ export interface ShardSnapshot extends SnapshotHead {
   /**
    * Returns the values in the order of `keys`.
    * @param areExpected A hint that most keys exist, so that a Bloom filter would not help.
+   * @param bytesMax If the values are larger together, some of them are `unread`, but never the first.
    */
-  get(keys: readonly Uint8Array[], areExpected?: boolean): Awaitable<(Uint8Array | undefined)[]>;
+  get(
+    keys: readonly Uint8Array[],
+    areExpected?: boolean,
+    bytesMax?: number,
+  ): Awaitable<(Uint8Array | undefined)[]>;
   scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[], void>;
   /** Like `scan`, in blocks and whole files. Available only if the state is on this node. */
   scanFiles?(range: KvRange): AsyncIterable<KvBlock | PackedRun>;

@@ -1,3 +1,4 @@
+import { readBounded } from './bounded-read.ts';
 import {
   andThen,
   emptyBytes,
@@ -107,11 +108,11 @@ export class StateReader implements ShardSnapshot {
     return new StateReader(this.#context, this.#pinned, schema, this.#fragments);
   }
 
-  get(keys: readonly Uint8Array[], areExpected = false): Awaitable<Values> {
+  get(keys: readonly Uint8Array[], areExpected = false, bytesMax?: number): Awaitable<Values> {
     const settling = this.#pinned.settle({ keys }, this.#schema);
-    if (settling !== undefined) return settling.then(() => this.get(keys, areExpected));
+    if (settling !== undefined) return settling.then(() => this.get(keys, areExpected, bytesMax));
     if (asksCollectionVersion(keys)) return [this.#collectionVersion(idAtEnd(keys[0]!))];
-    const stored = this.#stored(keys, areExpected);
+    const stored = this.#stored(keys, areExpected, bytesMax);
     return this.#pinned.state.patches === undefined
       ? stored
       : andThen(stored, (values) => this.#patched(keys, values));
@@ -302,9 +303,9 @@ export class StateReader implements ShardSnapshot {
   }
 
   /** Reads keys from the base snapshot, skipping those that a Bloom filter shows to be absent. */
-  #stored(keys: readonly Uint8Array[], areExpected: boolean): Awaitable<Values> {
+  #stored(keys: readonly Uint8Array[], areExpected: boolean, bytesMax?: number): Awaitable<Values> {
     const { engine, keyFilters } = this.#context;
-    if (keys.length !== 1) return this.#storedMany(keys, areExpected);
+    if (keys.length !== 1) return this.#storedMany(keys, areExpected, bytesMax);
     if (!areExpected && keyFilters.isSurelyAbsent(keys[0]!)) return [undefined];
     return andThen(
       engine.get(keys[0]!, { snapshot: this.#pinned.state.view.snapshot() }),
@@ -312,16 +313,22 @@ export class StateReader implements ShardSnapshot {
     );
   }
 
-  #storedMany(keys: readonly Uint8Array[], areExpected: boolean): Awaitable<Values> {
-    const { engine, keyFilters } = this.#context;
+  #storedMany(
+    keys: readonly Uint8Array[],
+    areExpected: boolean,
+    bytesMax?: number,
+  ): Awaitable<Values> {
+    const { engine, keyFilters, env } = this.#context;
     const isWanted = (key: Uint8Array): boolean => areExpected || !keyFilters.isSurelyAbsent(key);
     const wanted = keys.every(isWanted) ? keys : keys.filter(isWanted);
     if (wanted.length === 0) return keys.map(() => undefined);
     const options = { snapshot: this.#pinned.state.view.snapshot() };
+    const read = (part: readonly Uint8Array[]): Awaitable<Values> =>
+      part.length === 1
+        ? andThen(engine.get(part[0]!, options), asValues)
+        : engine.multiGet(part, options);
     const reading =
-      wanted.length === 1
-        ? andThen(engine.get(wanted[0]!, options), asValues)
-        : engine.multiGet(wanted, options);
+      bytesMax === undefined ? read(wanted) : readBounded(wanted, bytesMax, env.random, read);
     if (wanted === keys) return reading;
     let next = 0;
     return andThen(reading, (values) =>

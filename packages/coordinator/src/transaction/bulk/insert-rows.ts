@@ -20,7 +20,7 @@ export function mayInsertRows(
     takesRows(deps, collection) &&
     writes.count + rows.count <= limits.transactionWritesMax &&
     rows.bytes.length * 2 + rows.count * 512 <= limits.transactionBytesMax &&
-    (state.rowGuard?.admits(largestRowBytes(rows)) ?? true)
+    (state.rowBytesMax === undefined || largestRowBytes(rows) <= state.rowBytesMax)
   );
 }
 

@@ -1,5 +1,5 @@
 // Two ways to read the rows of a table whose record keys come in ascending order. All of these rows must exist.
-import { assert, equalBytes, thresholds } from '@themisdb/base';
+import { assert, equalBytes, thresholds, PartSize } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { rangeOf, space } from '@themisdb/storage/format';
 import { sizedScan } from '@themisdb/storage/mvcc';
@@ -21,10 +21,10 @@ export async function* lookUp<Target extends Keyed>(
   state: TransactionState,
   batches: AsyncIterable<Target[]>,
 ): AsyncGenerator<Found<Target>[], void> {
-  let rowsAtOnce = firstRowsRead;
+  const size = new PartSize(firstRowsRead, thresholds.batchRows, thresholds.fetchedBytes);
   for await (const batch of batches)
     while (batch.length > 0) {
-      const targets = batch.splice(0, rowsAtOnce);
+      const targets = batch.splice(0, size.count);
       const envelopes = await state.stored().get(targets.map(({ key }) => key));
       let bytes = 0;
       yield targets.map((target, i) => {
@@ -33,8 +33,7 @@ export async function* lookUp<Target extends Keyed>(
         bytes += envelope.length;
         return { target, envelope };
       });
-      const fitting = (targets.length * thresholds.fetchedBytes) / bytes;
-      rowsAtOnce = Math.ceil(Math.min(4 * rowsAtOnce, thresholds.batchRows, fitting));
+      size.note(targets.length, bytes);
     }
 }
 

@@ -107,10 +107,10 @@ export class StagedReader implements KeyReader {
       : this.#view.getOne(key);
   }
 
-  get(keys: readonly Uint8Array[]): Awaitable<Values> {
+  get(keys: readonly Uint8Array[], bytesMax?: number): Awaitable<Values> {
     return keys.some((key) => this.#mayBeStaged(key))
-      ? this.#getOverlaid(keys)
-      : this.#view.get(keys);
+      ? this.#getOverlaid(keys, bytesMax)
+      : this.#view.get(keys, bytesMax);
   }
 
   cursor(range: KvSpan, reverse: boolean): KvCursor {
@@ -136,8 +136,8 @@ export class StagedReader implements KeyReader {
       .reverse();
   }
 
-  async #getOverlaid(keys: readonly Uint8Array[]): Promise<Values> {
-    return overlaid(this.#layers, keys, await this.#view.get(keys));
+  async #getOverlaid(keys: readonly Uint8Array[], bytesMax?: number): Promise<Values> {
+    return overlaid(this.#layers, keys, await this.#view.get(keys, bytesMax));
   }
 
   async *#scanOverlaid(

@@ -289,7 +289,7 @@ export class PessimisticLocks implements TransactionLocks {
           );
           this.#deps.counts.repeats++;
           // Statements that have waited for the same cause continue together.
-          yield* awaited(state.turns.scheduler?.admit(state.turns.holder));
+          yield* awaited(state.payer?.scheduler?.admit(state.payer.holder));
         }
       }
     } finally {

@@ -105,7 +105,7 @@ export function bufferChange(
     state.statements.noteConflictingRow(text!);
     throw keyExists(collection, name);
   }
-  if (body !== undefined) state.rowGuard?.mustAdmit(collection, body.length);
+  if (body !== undefined) state.mustAdmitRow(collection, body.length);
   const entries = checkOwners(state, change, place.key, stored);
   state.mustFit(body?.length ?? 0, 1 + entries.length);
 

@@ -1,4 +1,4 @@
-import { thresholds } from '@themisdb/base';
+import { thresholds, PartSize } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { IndexEntry, StoredRecord, TableReader } from '@themisdb/storage';
@@ -40,34 +40,37 @@ export function ifAt(
   return key === undefined || record?.read(keyPath) === key ? record : undefined;
 }
 
+const partRowsMax = 10_000;
 const keyPath = { steps: ['_key'] };
 
-const firstPartRows = 100;
-/** The number of records that make up `thresholds.fetchedBytes`, judging by those last read. */
-const partRows = new WeakMap<CollectionInfo, number>();
+/** Small records are read in one call. The shard stops a first part of large ones. */
+export function newFetchSize(): PartSize {
+  return new PartSize(partRowsMax, partRowsMax, thresholds.fetchedBytes);
+}
 
 /** Reads the records of the uuids or index entries from `start` on, but no more than a few megabytes of them. */
 export async function fetchPart(
   collection: CollectionInfo,
   names: readonly (Uuid | IndexEntry)[],
   start: number,
-  { transaction }: Pick<Execution, 'transaction'>,
-  reader: TableReader = transaction.reader(collection),
+  run: Pick<Execution, 'transaction' | 'fetchSize'>,
+  reader: TableReader = run.transaction.reader(collection),
 ): Promise<(StoredRecord | undefined)[]> {
   // A transaction that can write keeps the result of `getMany`, for the writes and locks that follow.
-  if (names.length === 1 && transaction.readOnly) {
+  if (names.length === 1 && run.transaction.readOnly) {
     const name = names[0]!;
     return [await reader.get(typeof name === 'string' ? name : name.uuid)];
   }
-  const part = names.slice(start, start + (partRows.get(collection) ?? firstPartRows));
+  const size = run.fetchSize(collection);
+  const part = names.slice(start, start + size.count);
   // The outer rows of a join often name the same few keys.
   const distinct = typeof part[0] === 'string' && part.length > 1 ? [...new Set(part)] : part;
-  const records = await reader.getMany(distinct);
+  const records = await reader.getMany(distinct, true);
   let [count, bytes] = [0, 1];
   // If the records are larger than expected, the rest is read again later.
   while (count < records.length && bytes < 2 * thresholds.fetchedBytes)
     bytes += records[count++]?.byteLength ?? 0;
-  partRows.set(collection, Math.ceil((count * thresholds.fetchedBytes) / bytes));
+  size.note(count, bytes, count < distinct.length);
   if (distinct.length === part.length)
     return count === records.length ? records : records.slice(0, count);
   const found = new Map(distinct.slice(0, count).map((name, i) => [name, records[i]]));

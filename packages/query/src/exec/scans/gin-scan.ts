@@ -1,5 +1,6 @@
 // Searches a GIN index. The rows of a conjunction are among those of its rarest key, which is not known in advance. All
 // keys are therefore read in turn until one has ended, and the others only while that is cheaper than the rechecks.
+import { fetchPart } from './fetch-records.ts';
 import { assert, thresholds } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
@@ -157,7 +158,11 @@ export function ginScan(
         for await (const uuids of rowsOf(query, { reader, index, ringRanges, run, held })) {
           if (run.checkpoint()) await run.pause();
           run.counters.documentLookups += uuids.length;
-          yield (await reader.getMany(uuids)).filter((record) => record !== undefined);
+          for (let start = 0; start < uuids.length;) {
+            const records = await fetchPart(collection, uuids, start, run, reader);
+            start += records.length;
+            yield records.filter((record) => record !== undefined);
+          }
         }
       } finally {
         held.release();

@@ -8,6 +8,7 @@ import {
   awaited,
   perform,
   type Task,
+  PartSize,
 } from '@themisdb/base';
 import { asSqlViolation } from '@themisdb/models';
 import { tryFormatIso, splitEntityId, type Uuid } from '@themisdb/protocol';
@@ -121,14 +122,17 @@ export async function writeBatch(batch: Batch, deps: ModifyDeps, run: Execution)
     options.partitions === undefined &&
     batch.length > 1;
   const rowDeps = readsAhead ? { ...deps, targets: new Map() } : deps;
-  let [readEnd, readRows] = [0, readRowsFirst];
+  let readEnd = 0;
+  let size: PartSize | undefined;
   for (const [i, row] of batch.entries()) {
     // The writes of a single batch can exceed the limits too.
     const spilling = i > 0 ? run.writer(deps.collection).makeRoom() : undefined;
     if (spilling !== undefined) await spilling;
     if (readsAhead && i === readEnd) {
-      readEnd += readRows;
-      readRows = await readTargets(batch.slice(i, readEnd), rowDeps, run);
+      size ??= new PartSize(readRowsFirst, readRowsMax, readBytes);
+      const rows = batch.slice(i, i + size.count);
+      readEnd += rows.length;
+      size.note(rows.length, await readTargets(rows, rowDeps, run));
     }
 
     const writing = perform(modifyRow(row, rowDeps, run));
@@ -151,7 +155,7 @@ const readBytes = 2 ** 20;
  * Reads the records that some rows will modify in one call. The transaction keeps them for these writes, each of
  * which would otherwise wait for a read of its own.
  *
- * @returns The number of rows whose records should be read next.
+ * @returns The bytes that were read.
  */
 async function readTargets(rows: Batch, deps: ModifyDeps, run: Execution): Promise<number> {
   const { collection } = deps;
@@ -162,8 +166,7 @@ async function readTargets(rows: Batch, deps: ModifyDeps, run: Execution): Promi
     deps.targets!.set(key, target);
     uuids.push(target.uuid);
   }
-  const bytes = 1 + (await run.writer(collection).prefetch(uuids));
-  return Math.ceil(Math.min(readRowsMax, 4 * rows.length, (rows.length * readBytes) / bytes));
+  return await run.writer(collection).prefetch(uuids);
 }
 
 export async function insertBatch(batch: Batch, deps: ModifyDeps, run: Execution): Promise<Batch> {

@@ -1,4 +1,4 @@
-import { thresholds, type ValueObject } from '@themisdb/base';
+import { thresholds, type ValueObject, PartSize } from '@themisdb/base';
 import { asSqlViolation } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
 import type { StoredRecord, Upserter } from '@themisdb/storage';
@@ -22,7 +22,7 @@ export class UpsertedSet {
   readonly #isLater: boolean;
   readonly #updated = new Set<Uuid>();
   #rows = 0;
-  #rowsAtOnce = firstRowsRead;
+  readonly #size = new PartSize(firstRowsRead, thresholds.batchRows, thresholds.fetchedBytes);
 
   static async tryBegin(
     deps: UpsertDeps,
@@ -65,7 +65,7 @@ export class UpsertedSet {
       else matches.push({ row: batch[i]!, uuid: conflict });
     }
     while (matches.length > 0) {
-      const some = matches.splice(0, this.#rowsAtOnce);
+      const some = matches.splice(0, this.#size.count);
       const records = await this.#read(some.map(({ uuid }) => uuid));
       for (const [i, { row, uuid }] of some.entries()) {
         if (this.#updated.has(uuid) || (this.#isLater && (await this.#isWritten(uuid))))
@@ -99,9 +99,8 @@ export class UpsertedSet {
   async #read(uuids: readonly Uuid[]): Promise<(StoredRecord | undefined)[]> {
     const reader = this.#run.transaction.at(undefined).reader(this.#deps.searched[0]!);
     const records = await reader.getMany(uuids);
-    const bytes = records.reduce((sum, record) => sum + record!.byteLength, 1);
-    const fitting = (uuids.length * thresholds.fetchedBytes) / bytes;
-    this.#rowsAtOnce = Math.ceil(Math.min(4 * this.#rowsAtOnce, thresholds.batchRows, fitting));
+    const bytes = records.reduce((sum, record) => sum + record!.byteLength, 0);
+    this.#size.note(uuids.length, bytes);
     return records;
   }
 

@@ -1,4 +1,4 @@
-import { compareBytes, hasCode, type Awaitable, type Reads } from '@themisdb/base';
+import { compareBytes, hasCode, type Awaitable, type Reads, PartSize } from '@themisdb/base';
 import type {
   Cached,
   CachePriority,
@@ -87,16 +87,17 @@ export class DiskSegment implements Segment, SegmentBlocks {
   }
 
   sequence(of: number): () => Reads<Uint8Array> {
-    let [next, count] = [0, 4];
+    let next = 0;
+    const size = new PartSize(4, readAheadBlocksMax, readAheadBytes);
     let ahead: (Uint8Array | undefined)[] = [];
     return function* (this: DiskSegment): Reads<Uint8Array> {
       if (ahead.length === 0) {
         ahead = yield* this.#fetch(
           of,
-          Array.from({ length: count }, (_, i) => next + i),
+          Array.from({ length: size.count }, (_, i) => next + i),
         );
-        const bytes = ahead.reduce((sum, value) => sum + (value?.length ?? 0), 1);
-        count = Math.min(readAheadBlocksMax, Math.ceil((count * readAheadBytes) / bytes));
+        const bytes = ahead.reduce((sum, value) => sum + (value?.length ?? 0), 0);
+        size.note(ahead.length, bytes);
       }
       return this.#check(of, next++, ahead.shift());
     }.bind(this);

@@ -1,6 +1,6 @@
 import { request, type IncomingMessage } from 'node:http';
 import { once } from 'node:events';
-import type { TableReader, TableWriter } from '@themisdb/storage';
+import type { TableWriter } from '@themisdb/storage';
 import { until } from '@themisdb/testing/until';
 import { afterAll, expect, test, vi } from 'vitest';
 import { readResponse, startTestServer } from '../../../testing/test-server.ts';
@@ -15,10 +15,7 @@ ending.mockRestore();
 
 const transaction = store.begin({});
 const collection = transaction.catalog.find('default', 'c')!;
-const prototypes = {
-  reader: Object.getPrototypeOf(transaction.reader(collection)) as TableReader,
-  writer: Object.getPrototypeOf(transaction.writer(collection)) as TableWriter,
-};
+const writers = Object.getPrototypeOf(transaction.writer(collection)) as TableWriter;
 transaction.rollback();
 
 await server.aql('FOR i IN 0..7 INSERT { _key: CONCAT("k", i), x: REPEAT("a", 1100000) } INTO c');
@@ -35,12 +32,20 @@ test('a batch ends at the first item for which others leave no memory, and write
   expect((await server.aql('FOR d IN c FILTER d.n == 1 RETURN 1')).json.results).toEqual([]);
 });
 
-test('a batch of writes reads few large entities ahead', async () => {
-  const getMany = vi.spyOn(prototypes.reader, 'getMany');
+test('the large entities that a batch of writes reads ahead are charged', async () => {
+  const used: number[] = [];
+  const { update } = writers;
+  const spy = vi.spyOn(writers, 'update').mockImplementation(function (
+    this: TableWriter,
+    ...given
+  ) {
+    used.push(queries.memory.used);
+    return update.apply(this, given);
+  });
   const { json } = await server.send('POST', '/batch/put', { json: updates({ n: 2 }) });
+  spy.mockRestore();
   expect(json.written).toBe(8);
-  expect(getMany.mock.calls.map(([uuids]) => uuids.length)).toEqual([2, 2, 2, 2]);
-  getMany.mockRestore();
+  expect(used[0]).toBeGreaterThan(8 * 1_100_000);
 });
 
 test('an import is charged for its encoded rows until they are committed', async () => {
@@ -65,7 +70,7 @@ test('an import is charged for its encoded rows until they are committed', async
 test('an import ends at the first existing entity for which others leave no memory', async () => {
   const others = queries.memory.lease();
   others.add(queries.memory.max - 3_000_000);
-  const update = vi.spyOn(prototypes.writer, 'update');
+  const update = vi.spyOn(writers, 'update');
   const refused = await server.send('POST', '/collections/c/import?on_duplicate=update', {
     headers: { 'content-type': 'application/x-ndjson' },
     body: Array.from({ length: 8 }, (_, i) => `{"_key": "k${i}"}\n`).join(''),

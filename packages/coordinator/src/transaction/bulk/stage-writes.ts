@@ -1,5 +1,5 @@
 import { isThemisError, thresholds } from '@themisdb/base';
-import type { CollectionInfo } from '@themisdb/catalog';
+import type { CollectionInfo, Catalog } from '@themisdb/catalog';
 import { catalogShardId } from '@themisdb/sharding';
 import { referencesTo, keyBytes } from '@themisdb/storage';
 import { ringTokenOfKey } from '@themisdb/storage/catalog';
@@ -184,10 +184,7 @@ export async function lockedLayer(
   // A statement can inherit the layer of a nested one, whose snapshot was newer.
   const mustCheck = !areRowsLocked && layer.checkedFor !== state.reads.view;
   if (known === undefined || mustCheck || (isExclusive && !layer.isExclusive))
-    for (const table of [
-      id,
-      ...(isExclusive ? referencesTo(state.catalog, collection).map(({ from }) => from.id) : []),
-    ]) {
+    for (const table of [id, ...(isExclusive ? referringIds(state.catalog, collection) : [])]) {
       await state.tableLocks.lock(table);
       await layer.callAll('settleWrites', { collectionId: table });
       if (mustCheck) await state.tableLocks.mustBeUnchanged(table);
@@ -195,6 +192,13 @@ export async function lockedLayer(
   if (mustCheck) layer.checkedFor = state.reads.view;
   layer.isExclusive ||= isExclusive;
   return layer;
+}
+
+/** Foreign keys name their targets. The hidden copy of a rewrite has the name of its table, but nothing refers to it yet. */
+function referringIds(catalog: Catalog, collection: CollectionInfo): number[] {
+  const { id, namespace, name } = collection;
+  if (catalog.find(namespace, name)?.id !== id) return [];
+  return referencesTo(catalog, collection).map(({ from }) => from.id);
 }
 
 /** Returns the ranges of a collection's records and unique values. */

@@ -240,6 +240,22 @@ describe('a rewrite outside a transaction block', () => {
   );
 });
 
+test(
+  'a copy that stages its last changes does not wait for the tables that refer to its original',
+  withTable(
+    async ({ a, b, begin }) => {
+      await a.must('CREATE TABLE child (code int REFERENCES t (code))');
+      const altering = await begin(`ALTER TABLE t ${gated}`);
+      await b.must('BEGIN; DELETE FROM t WHERE id > 10');
+      const finishing = altering.finish();
+      await b.must('SELECT pg_sleep(0.1); COMMIT');
+      expect(await finishing).toBe('ALTER TABLE');
+      expect(await a.must('SELECT count(*), min(extra) FROM t')).toContain('10|7');
+    },
+    { shards: 1, thresholds: { stagedShare: 1e-6 } },
+  ),
+);
+
 describe('a new shard key', () => {
   test.for(['t', 'heap'])('keeps the URNs of %s working', (name) =>
     withTable(async ({ a, database, open, stores }) => {

@@ -8,6 +8,7 @@ import { increment, withSqlCluster, type SqlCluster } from './testing/sql-cluste
 const latencyMs = 10;
 const schema = `CREATE TABLE posts (id serial PRIMARY KEY, author int REFERENCES t, title text);
   CREATE INDEX ON posts (author);
+  CREATE TABLE orders (id uuid PRIMARY KEY, note text);
   INSERT INTO posts (author, title) SELECT 1 + n % 3, 'post ' || n FROM generate_series(1, 30) n;
   CREATE FUNCTION ten_updates() RETURNS void LANGUAGE plpgsql AS $$
     BEGIN FOR i IN 1..10 LOOP UPDATE t SET n = n + 1 WHERE id = 1 + i % 3; END LOOP; END$$`;
@@ -18,6 +19,19 @@ const inBlock = (level: string, ...statements: readonly string[]): string[] => [
   `BEGIN ISOLATION LEVEL ${level}`,
   ...statements,
   'COMMIT',
+];
+
+/** The kinds of statements of TPC-C's new order, in their order. */
+const newOrder = [
+  'SELECT title, n FROM posts, t WHERE t.id = 1 AND posts.id = 2',
+  'SELECT n FROM t WHERE id = 1 FOR UPDATE',
+  increment(1),
+  "INSERT INTO orders VALUES (gen_random_uuid(), 'order')",
+  "INSERT INTO orders VALUES (gen_random_uuid(), 'new')",
+  'SELECT n FROM t WHERE id IN (2, 3)',
+  'SELECT title FROM posts WHERE id IN (4, 5, 6) FOR UPDATE',
+  ...[4, 5, 6].map((id) => `UPDATE posts SET title = 'sold' WHERE id = ${id}`),
+  "INSERT INTO orders VALUES (gen_random_uuid(), 'line'), (gen_random_uuid(), 'line')",
 ];
 
 const requests = {
@@ -32,6 +46,7 @@ const requests = {
   'repeatable read': inBlock('REPEATABLE READ', page, rename, increment(3), page),
   serializable: inBlock('SERIALIZABLE', page, rename, increment(3), page),
   function: ['SELECT ten_updates()'],
+  'new order': inBlock('READ COMMITTED', ...newOrder),
 };
 
 async function countOf(
@@ -69,28 +84,31 @@ const onFollower = {
   'repeatable read': 5,
   serializable: 5,
   function: 3,
+  'new order': 9,
 };
 
 test.each([
-  [3, 1],
-  [5, 1],
-  [3, 8],
+  [3, 3, 1],
+  [5, 5, 1],
+  [5, 3, 1],
+  [3, 3, 8],
 ])(
-  'a statement on whole tables takes one round trip with %i replicas and %i shards',
+  'a statement on whole tables takes one round trip with %i nodes, %i voters and %i shards',
   longTest,
-  (nodes, shards) =>
+  (nodes, voters, shards) =>
     withSqlCluster(
       {
         nodes,
         ...(shards > 1 && { shards }),
         hasWholeTables: true,
         latencyMs: [latencyMs, latencyMs],
-        settings: { 'cluster.replicas': nodes },
+        settings: { 'cluster.replicas': voters },
       },
       async (given) => {
         const { leader, followers, connect } = given;
         await (await connect(leader)).query(schema);
-        expect(await countsOn(given, await connect(followers[0]!))).toEqual(onFollower);
+        for (const follower of followers.length > 2 ? followers : followers.slice(0, 1))
+          expect(await countsOn(given, await connect(follower))).toEqual(onFollower);
         expect(await countsOn(given, await connect(leader))).toEqual({
           ...onFollower,
           update: 1,
@@ -99,6 +117,7 @@ test.each([
           'repeatable read': 2,
           serializable: 2,
           function: 2,
+          'new order': 8,
         });
       },
     ),

@@ -38,6 +38,6 @@ export async function askEach(
     if (isInTerminal && isSecret) stderr.write('\n');
   }
   throw themisError('INVALID_FIELD', {
-    message: `no input for: ${questions[replies.length]!.trim()}`,
+    message: `no input for: ${questions[replies.length]!.trim().replace(/:$/, '')}; in a script, write the answer to standard input`,
   });
 }

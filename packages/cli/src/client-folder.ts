@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { ClientTls } from '@themisdb/client';
 import { readCertificates } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
+import { KeyPassphrases } from '@themisdb/server/env';
 import { mustBePrivate } from './private-key-file.ts';
 
 /** A client's folder from `themisdb secure`: its certificate and the addresses of the nodes. */
@@ -16,7 +17,10 @@ export interface ClientFolder {
  * Reads a client folder. Clients with a password or API key need only `root.crt`. @throws CONFIG_INVALID
  * if a file is missing or unusable.
  */
-export function clientFolder(folder: string): ClientFolder {
+export function clientFolder(
+  folder: string,
+  passphrases: KeyPassphrases = new KeyPassphrases(),
+): ClientFolder {
   const read = (name: string): string => {
     const path = join(folder, name);
     if (existsSync(path)) return readFileSync(path, 'utf8');
@@ -35,10 +39,15 @@ export function clientFolder(folder: string): ClientFolder {
   const keyPath = join(folder, 'client.key');
   if (existsSync(keyPath)) mustBePrivate('THEMIS_CERTS', keyPath);
   const hasOwn = ['client.crt', 'client.key'].some((name) => existsSync(join(folder, name)));
+  const ca = read('root.crt');
+  const cert = hasOwn ? readCertificate('client.crt') : undefined;
   return {
     tls: {
-      ca: read('root.crt'),
-      ...(hasOwn && { cert: readCertificate('client.crt'), key: read('client.key') }),
+      ca,
+      ...(cert !== undefined && {
+        cert,
+        key: passphrases.unlock(read('client.key'), readCertificates(cert)![0]!),
+      }),
     },
     url: existsSync(join(folder, 'url')) ? read('url').trim() : undefined,
   };

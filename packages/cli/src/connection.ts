@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { ThemisClient, type ClientTls, type Consistency } from '@themisdb/client';
+import { passphrasesOf } from './key-passphrases.ts';
 import { clientFolder, type ClientFolder } from './client-folder.ts';
 import { operatorOf } from './operator-key.ts';
 import { SavedLogins } from './saved-logins.ts';
@@ -80,5 +81,7 @@ export function tlsOf(terminal: Terminal): ClientTls | undefined {
 function readClientFolder({ variables, folderPort }: Terminal): ClientFolder | undefined {
   if (folderPort?.() !== undefined) return undefined;
   const folder = variables['THEMIS_CERTS'];
-  return folder === undefined || folder === '' ? undefined : clientFolder(folder);
+  return folder === undefined || folder === ''
+    ? undefined
+    : clientFolder(folder, passphrasesOf({ variables }));
 }

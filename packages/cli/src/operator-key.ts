@@ -2,9 +2,10 @@ import { createPrivateKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { ClientTls, OperatorKey } from '@themisdb/client';
-import { keyText } from '@themisdb/pki';
+import { keyText, readCertificates } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import type { Terminal } from './terminal.ts';
+import { passphrasesOf } from './key-passphrases.ts';
 import { mustBePrivate } from './private-key-file.ts';
 
 /** The operator key from the running command's flags. All of the command's connections sign with it. */
@@ -24,11 +25,11 @@ export function withOperator(command: Command, terminal: Terminal): Command {
       if (cert === undefined || key === undefined) {
         return command.error('error: give both --operator-cert and --operator-key');
       }
-      given.set(terminal, {
-        cert: read('--operator-cert', cert),
-        key: read('--operator-key', key),
-      });
+      const texts = { cert: read('--operator-cert', cert), key: read('--operator-key', key) };
       mustBePrivate('--operator-key', key);
+      const [certificate] = readCertificates(texts.cert) ?? [];
+      const unlocked = certificate && passphrasesOf(terminal).unlock(texts.key, certificate);
+      given.set(terminal, { ...texts, key: unlocked ?? texts.key });
     });
 }
 
@@ -41,7 +42,7 @@ export function operatorOf(terminal: Terminal, tls: ClientTls = {}): OperatorKey
     return { cert, key: keyText(createPrivateKey(key)) };
   } catch (cause) {
     const source = given.has(terminal) ? '--operator-key' : 'client.key in THEMIS_CERTS';
-    const message = `${source} is not a private key in PEM form without a passphrase`;
+    const message = `${source} is not a private key in PEM form`;
     throw themisError('CONFIG_INVALID', { message, cause });
   }
 }

@@ -6,6 +6,7 @@ export {
   type AuditHead,
 } from '@themisdb/auth';
 export { makePassword } from '@themisdb/auth';
+export { parseYaml } from './config/yaml.ts';
 export { loadConfig, makeConfig, type ConfigInput, type LoadedConfig } from './config/config.ts';
 export {
   configKeys,

@@ -17,7 +17,7 @@ const using = (sources: typeof server, pattern: RegExp): string[] =>
 
 // Review docs/internals/asvs.md before adding a file to one of these lists.
 test.each([
-  ['runs commands', /node:child_process/, ['encryption-keys.ts', 'supervised-process.ts']],
+  ['runs commands', /node:child_process/, ['command-output.ts', 'supervised-process.ts']],
   [
     'calls other sites',
     /await fetch\(/,

@@ -133,6 +133,11 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, Comm
         'Create a certificate authority and certificates for a server or cluster, to enable TLS and require authentication.',
       load: async () => (await import('./secure.ts')).setupSecure,
     },
+    'replace-authorities': {
+      usage: 'replace-authorities <folder>',
+      description: 'Replace the certificate authorities of a running cluster, in three rounds.',
+      load: async () => (await import('./replace-authorities.ts')).setupReplaceAuthorities,
+    },
     'issue-certificate': {
       usage: 'issue-certificate',
       description:

@@ -1,6 +1,6 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -30,6 +30,13 @@ describe('themisdb secure', () => {
     if (args[0] === 'crl') running.child.stdin!.end(`${passphrase}\n`);
     return (await running).stdout;
   }
+
+  test('on a machine with data, prints a start command that keeps it', async () => {
+    const cwd = mkdtempSync(join(folder, 'used-'));
+    mkdirSync(join(cwd, 'data/log'), { recursive: true });
+    const { stdout } = await run(process.execPath, [command, 'secure'], { cwd });
+    expect(stdout).toContain('--certs themis/node1 --data ./data');
+  });
 
   /** Runs the commands in docs/how-to/secure.md in order, without editing any file. */
   test('sets up a three-node cluster that requires authentication', async () => {

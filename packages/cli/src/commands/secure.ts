@@ -1,13 +1,17 @@
-import { relative } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { isIdentityName, type Profile } from '@themisdb/pki';
-import { capabilities } from '@themisdb/protocol';
+import { capabilities, themisError } from '@themisdb/protocol';
 import { makePassword } from '@themisdb/server';
 import { ask } from '../ask.ts';
+import { passphrasesOf } from '../key-passphrases.ts';
 import { placeOf, type NodePlace, withPort } from '../secure/addresses.ts';
-import { ClusterFolder } from '../secure/cluster-folder.ts';
+import { ClusterFolder, nextAuthorities } from '../secure/cluster-folder.ts';
 import { profileOf, type LimitFlags } from '../secure/node-profile.ts';
+import { noSettings, sharedSettingsOf } from '../secure/shared-settings.ts';
 import { commandSigner } from '../secure/signer.ts';
 import type { Terminal } from '../terminal.ts';
+import { whole } from '../whole-number.ts';
 import type { Setup } from './index.ts';
 
 interface Flags extends LimitFlags {
@@ -18,7 +22,9 @@ interface Flags extends LimitFlags {
   readonly add?: string;
   readonly user?: string;
   readonly operator?: string;
+  readonly peerPort?: number;
   readonly renew: boolean;
+  readonly encryptKeys: boolean;
 }
 
 export const setupSecure: Setup = (command, terminal) => {
@@ -34,6 +40,11 @@ export const setupSecure: Setup = (command, terminal) => {
     )
     .option('--in <folder>', 'use this existing cluster folder instead of creating one')
     .option('--add <address>', 'with --in: issue a certificate for a new node')
+    .option(
+      '--peer-port <port>',
+      'with --add: the port for other nodes (default: 1000 below that for clients)',
+      whole(1, 65_535),
+    )
     .option('--role <role>', 'with --add: role of the new node, which is node, router or manager')
     .option(
       '--shards <names>',
@@ -52,11 +63,17 @@ export const setupSecure: Setup = (command, terminal) => {
       (list) => list.split(',').map((name) => name.trim()),
     )
     .option('--renew', 'with --in: renew all certificates for one year', false)
+    .option(
+      '--encrypt-keys',
+      'for a new cluster, or with --renew: from now on, put the keys of nodes and operators under THEMIS_KEY_PASSPHRASE, or the output of THEMIS_KEY_PASSPHRASE_COMMAND',
+      false,
+    )
     .addHelpText(
       'after',
       `
 An address may include a port, so several nodes can share a machine. Without addresses, certificates are
-created for a single server on this machine.
+created for a single server on this machine. --in asks for the passphrase of the authorities; in a script, write
+it to standard input. A new node gets the shared settings in node1/themis.yaml, such as backup.
 
 Capabilities of an operator (default: admin, which permits everything):
   ${Object.keys(capabilities).join(', ')}
@@ -96,26 +113,40 @@ Examples:
       }
       if ((flags.signer === undefined) !== (flags.signerKey === undefined))
         command.error('error: give both --signer and --signer-key');
+      if (flags.peerPort !== undefined && !(flags.in && flags.add))
+        command.error('error: --peer-port needs --in and --add');
       if (flags.in === undefined) return create(addresses, flags, terminal);
       if (flags.signer !== undefined)
         command.error('error: only a new cluster takes --signer; --in does not need the root key');
       if (flags.add === undefined && !flags.user && !flags.operator && !flags.renew) {
         command.error('error: with --in give --add, --user, --operator or --renew');
       }
+      if (flags.encryptKeys && !flags.renew)
+        command.error('error: with --in, --encrypt-keys needs --renew');
+      if (existsSync(join(flags.in, nextAuthorities)))
+        throw themisError('CONFIG_INVALID', {
+          message: `the authorities of ${flags.in} are being replaced; finish round 3 of themisdb replace-authorities first`,
+        });
       const passphrase = await ask(terminal, `Passphrase of ${flags.in}/ca: `, { isSecret: true });
-      extend(ClusterFolder.open(flags.in, passphrase.trim()), flags, profile, terminal);
+      extend(
+        ClusterFolder.open(flags.in, passphrase.trim(), passphrasesOf(terminal)),
+        flags,
+        profile,
+        terminal,
+      );
     });
 };
 
 function create(
   addresses: readonly string[],
-  { cluster, signer, signerKey }: Flags,
+  { cluster, signer, signerKey, encryptKeys }: Flags,
   terminal: Terminal,
 ): void {
   const rootKey = signer === undefined ? undefined : commandSigner(signer, signerKey!, terminal);
   const nodes = (addresses.length === 0 ? ['127.0.0.1'] : addresses).map(placeOf);
   const passphrase = makePassword();
-  ClusterFolder.create(cluster, cluster, { nodes, passphrase, rootKey });
+  const keyPassphrases = encryptKeys ? passphrasesOf(terminal) : undefined;
+  ClusterFolder.create(cluster, cluster, { nodes, passphrase, rootKey, keyPassphrases });
   const folders = nodes.map((_, n) => `${cluster}/node${n + 1}`);
   const each =
     nodes.length === 1
@@ -138,8 +169,11 @@ function startLines(cluster: string, nodes: readonly NodePlace[]): string {
   const isHere = nodes.every(({ host }) => host === 'localhost' || host.startsWith('127.'));
   if (!isHere) {
     return `  For each machine:   scp -r ${cluster}/node1 ${first}:themis
-                      ssh ${first} 'cd themis && npx themisdb start --config themis.yaml'`;
+                      ssh ${first} 'cd themis && npx themisdb start --config themis.yaml'
+                      To keep the data that a machine has, first set "data" in its themis.yaml to that folder.`;
   }
+  if (nodes.length === 1 && existsSync('data/log'))
+    return `  Start with ./data:  npx themisdb start --config ${cluster}/node1/themis.yaml --certs ${cluster}/node1 --data ./data`;
   const lines = nodes.map(
     (_, n) => `(cd ${cluster}/node${n + 1} && npx themisdb start --config themis.yaml)`,
   );
@@ -149,14 +183,21 @@ function startLines(cluster: string, nodes: readonly NodePlace[]): string {
 function extend(folder: ClusterFolder, flags: Flags, profile: Profile, { stdout }: Terminal): void {
   const { path } = folder;
   if (flags.renew) {
-    folder.renew();
+    folder.renew({ encryptsKeys: flags.encryptKeys });
     stdout.write(
       `new certificates are in ${path}: copy node.crt and node.key to each machine; no restart is needed\n`,
     );
   }
   if (flags.add !== undefined) {
-    const place = placeOf(flags.add);
-    const node = folder.addNode(place, profile);
+    const usual = placeOf(flags.add);
+    const place = { ...usual, peerPort: flags.peerPort ?? usual.peerPort };
+    const first = join(path, 'node1/themis.yaml');
+    const shared = profile.role === 'router' ? noSettings : sharedSettingsOf(first);
+    const node = folder.addNode(place, profile, shared);
+    if (shared.names.length > 0)
+      stdout.write(
+        `taken from ${first}, without the files that they name: ${shared.names.join(', ')}\n`,
+      );
     stdout.write(
       profile.role === 'router'
         ? `${path}/node${node}: start it on ${flags.add}; a router need not be added\n`

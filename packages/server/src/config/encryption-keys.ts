@@ -1,11 +1,9 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { RootKeys } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
+import { outputOf } from './command-output.ts';
 import { isPrivateFile } from './private-file.ts';
 import type { ServerConfig } from './server-config.ts';
-
-const commandTimeoutMs = 30_000;
 
 /**
  * Returns a function that provides the keys for encrypted attributes, if any are configured. A key file
@@ -25,7 +23,7 @@ export function readEncryptionKeys({
     return () => readAgain(read);
   }
   if (command === '') return undefined;
-  const keys = parsed('encryptionKeysCommand', outputOf(command));
+  const keys = parsed('encryptionKeysCommand', outputOf('encryptionKeysCommand', command));
   return () => keys;
 }
 
@@ -50,21 +48,6 @@ function readPrivate(path: string): string {
     throw invalid('encryptionKeys', `${path}: ${(error as NodeJS.ErrnoException).code}`);
   }
   throw invalid('encryptionKeys', `others can read ${path}; run: chmod 600 ${path}`);
-}
-
-function outputOf(command: string): string {
-  const [shell, flag] = process.platform === 'win32' ? ['cmd.exe', '/c'] : ['/bin/sh', '-c'];
-  try {
-    const stdio = ['ignore', 'pipe', 'inherit'] as const;
-    return execFileSync(shell, [flag, command], {
-      encoding: 'utf8',
-      stdio: [...stdio],
-      timeout: commandTimeoutMs,
-    });
-  } catch (error) {
-    const { status, code } = error as { readonly status?: number; readonly code?: string };
-    throw invalid('encryptionKeysCommand', `the command failed (${code ?? `status ${status}`})`);
-  }
 }
 
 function invalid(setting: string, why: string): Error {

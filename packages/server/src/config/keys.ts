@@ -103,6 +103,18 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Folder with the TLS certificates of this node, as created by `themisdb secure`. If set, all connections are encrypted, all clients must authenticate, and `host` and `cluster.listen` may be non-loopback addresses.',
   },
+  keyPassphrase: {
+    type: 'text',
+    default: '',
+    summary:
+      'Passphrase of `node.key` in `certs`, if that is encrypted. Give it as a variable, not in a file beside the key.',
+  },
+  keyPassphraseCommand: {
+    type: 'text',
+    default: '',
+    summary:
+      'Command that prints that passphrase, for example from a vault. The variable `KEY_HOLDER` names the node, as in `node1`.',
+  },
   password: {
     type: 'text',
     default: '',

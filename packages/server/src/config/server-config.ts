@@ -55,6 +55,9 @@ export interface ServerConfig {
   readonly backup: BackupConfig;
   /** The certificate folder; empty if the server runs without TLS. */
   readonly certs: string;
+  /** The passphrase of the node's key, or the command that prints it; empty if unset. */
+  readonly keyPassphrase: string;
+  readonly keyPassphraseCommand: string;
   /** The password of the first administrator, for a server that creates its own certificates; otherwise empty. */
   readonly password: string;
   /**

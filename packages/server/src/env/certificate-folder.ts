@@ -6,6 +6,7 @@ import type { Env } from '@themisdb/base';
 import { uriOf, type Profile } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import { LRUCache } from 'lru-cache';
+import { KeyPassphrases } from '../config/key-passphrases.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { Certificates } from './certificates.ts';
 import { mismatchOf, type NodeSettings } from './node-profile.ts';
@@ -41,6 +42,7 @@ interface Watched {
  */
 export class CertificateFolder {
   readonly #folder: string;
+  readonly #passphrases: KeyPassphrases | undefined;
   readonly #env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly #listeners: ((certificates: Certificates) => void)[] = [];
   #current: Certificates;
@@ -66,11 +68,16 @@ export class CertificateFolder {
   onHandshake: (socket: Socket, who: string | undefined) => void = () => undefined;
 
   /** @throws CONFIG_INVALID if the files cannot be used. */
-  constructor(folder: string, env: Pick<Env, 'clock' | 'timers' | 'log'>) {
+  constructor(
+    folder: string,
+    env: Pick<Env, 'clock' | 'timers' | 'log'>,
+    passphrases?: KeyPassphrases,
+  ) {
+    this.#passphrases = passphrases;
     this.#folder = folder;
     this.#env = env;
     this.#seen = this.#stamp();
-    this.#current = Certificates.read(folder);
+    this.#current = Certificates.read(folder, passphrases);
     this.#poll();
   }
 
@@ -112,11 +119,11 @@ export class CertificateFolder {
    * undefined if it is unset.
    */
   static of(
-    config: NodeSettings & Pick<ServerConfig, 'certs'>,
+    config: NodeSettings & Pick<ServerConfig, 'certs' | 'keyPassphrase' | 'keyPassphraseCommand'>,
     env: Pick<Env, 'clock' | 'timers' | 'log'>,
   ): CertificateFolder | undefined {
     if (config.certs === '') return undefined;
-    const folder = new CertificateFolder(config.certs, env);
+    const folder = new CertificateFolder(config.certs, env, new KeyPassphrases(config));
     folder.#settings = config;
     const mismatch = mismatchOf(folder.current.identity, config);
     if (mismatch === undefined) return folder;
@@ -144,7 +151,7 @@ export class CertificateFolder {
     const { log } = this.#env;
     const before = JSON.stringify(this.#current.identity);
     try {
-      const next = Certificates.read(this.#folder);
+      const next = Certificates.read(this.#folder, this.#passphrases);
       const [old, named] = [uriOf(this.#current.identity), uriOf(next.identity)];
       if (named !== old) throw new Error(`node.crt is for ${named}, and this is ${old}`);
       const mismatch = this.#settings && mismatchOf(next.identity, this.#settings);

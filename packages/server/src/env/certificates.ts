@@ -11,6 +11,7 @@ import {
   type Identity,
 } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
+import { KeyPassphrases } from '../config/key-passphrases.ts';
 import { isPrivateFile } from '../config/private-file.ts';
 
 /** The file of the certificate authority that must have issued each kind of certificate. */
@@ -41,12 +42,12 @@ export class Certificates {
   readonly #ownHosts: readonly string[];
   readonly #public: { certificate: X509Certificate; context: SecureContext } | undefined;
 
-  private constructor(folder: string) {
+  private constructor(folder: string, passphrases: KeyPassphrases) {
     const has = (name: string): boolean => existsSync(join(folder, name));
     const all = (name: string): X509Certificate[] => parse(folder, name, readText(folder, name));
     const { node, operator, user } = authorityFiles;
     this.authorities = { node: all(node), operator: all(operator), user: all(user) };
-    const { certificate, ...own } = readPair(folder, 'node');
+    const { certificate, ...own } = readPair(folder, 'node', passphrases);
     const identity = identityOf(certificate);
     const fault = faultOf(certificate, identity, this.authorities.node);
     if (fault !== undefined) throw invalid(folder, 'node.crt', fault);
@@ -59,7 +60,7 @@ export class Certificates {
     const ca = [this.roots, ...Object.values(this.authorities)].flat().map(String);
     this.context = { ...own, ca: [...new Set(ca)], minVersion: 'TLSv1.3' };
     contextOf(folder, 'node.crt', this.context);
-    const http = has('http.crt') ? readPair(folder, 'http') : undefined;
+    const http = has('http.crt') ? readPair(folder, 'http', passphrases) : undefined;
     this.#public = http && {
       certificate: http.certificate,
       context: contextOf(folder, 'http.crt', { ...this.context, ...http }),
@@ -75,8 +76,8 @@ export class Certificates {
   }
 
   /** @throws CONFIG_INVALID if a file is missing, damaged or inconsistent with the others. */
-  static read(folder: string): Certificates {
-    return new Certificates(folder);
+  static read(folder: string, passphrases: KeyPassphrases = new KeyPassphrases()): Certificates {
+    return new Certificates(folder, passphrases);
   }
 
   /**
@@ -143,14 +144,16 @@ function faultOf(
 function readPair(
   folder: string,
   name: string,
+  passphrases: KeyPassphrases,
 ): { certificate: X509Certificate; cert: string; key: string } {
-  const [cert, key] = [readText(folder, `${name}.crt`), readText(folder, `${name}.key`)];
+  const [cert, stored] = [readText(folder, `${name}.crt`), readText(folder, `${name}.key`)];
   mustBePrivate(folder, `${name}.key`);
   const certificate = parse(folder, `${name}.crt`, cert)[0]!;
+  const key = passphrases.unlock(stored, certificate);
   try {
     if (certificate.checkPrivateKey(createPrivateKey(key))) return { certificate, cert, key };
   } catch {
-    throw invalid(folder, `${name}.key`, 'it is not a key in PEM form without a passphrase');
+    throw invalid(folder, `${name}.key`, 'it is not a key in PEM form');
   }
   throw invalid(folder, `${name}.crt`, `${name}.key belongs to another one`);
 }

@@ -8,6 +8,7 @@ import { nodeTimers } from './node-timers.ts';
 export { makeNodeDisk } from './node-disk.ts';
 export { makeJsonLog, type JsonLogOptions } from './node-log.ts';
 export { nodeNetwork } from './node-network.ts';
+export { KeyPassphrases } from '../config/key-passphrases.ts';
 export { isPrivateFile } from '../config/private-file.ts';
 
 export interface NodeEnvOptions {

@@ -108,16 +108,22 @@ export async function changeMembers(
   await client.request('POST', '/api/admin/members', { json }).catch((error: unknown) => {
     if (!hasCode(error, 'REQUEST_TIMEOUT', 'UNKNOWN_OUTCOME', 'REQUEST_REPLAYED')) throw error;
   });
-  const balance = await untilBalanced(client, terminal);
   const { type, id, by } = json;
   const [comes, goes] = type === 'add' ? [id, undefined] : [by, id];
-  const members = await membersOf(client);
-  const fault =
-    comes !== undefined && !members.includes(comes)
-      ? `node ${comes} is not a member`
-      : goes !== undefined && members.includes(goes)
-        ? `node ${goes} is still a member`
-        : undefined;
+  const findFault = async (): Promise<string | undefined> => {
+    const members = await membersOf(client);
+    if (comes !== undefined && !members.includes(comes)) return `node ${comes} is not a member`;
+    return goes !== undefined && members.includes(goes)
+      ? `node ${goes} is still a member`
+      : undefined;
+  };
+  const balance = await untilBalanced(
+    client,
+    terminal,
+    undefined,
+    async () => !(await findFault()),
+  );
+  const fault = await findFault();
   if (fault === undefined) return balance;
   throw themisError('MEMBER_CHANGE_REFUSED', {
     message: `the change was not completed, and ${fault}: run the command again`,

@@ -45,3 +45,18 @@ test.each([
   const change = { type: 'replace', id: 3, by: 4 };
   await expect(changeMembers({ request } as never, change, terminal)).rejects.toThrow(reason);
 });
+
+test.each([
+  ['is still running', job('running')],
+  ['has been cancelled', { ...balanced, ...job('cancelled') }],
+])('adding a node succeeds although a rebalancing %s', async (_, last) => {
+  const moving = { ...balanced, state: 'moving' };
+  const responses = [
+    { ...moving, ...job('running'), replicas: [{}] },
+    { ...moving, ...last },
+  ];
+  const request = async (_method: string, path: string): Promise<object | undefined> =>
+    path === balancePath ? responses.shift() : { nodes: [{ members: [{ id: 4 }] }] };
+  await changeMembers({ request } as never, { type: 'add', id: 4 }, terminal);
+  expect(responses).toEqual([]);
+});

@@ -12,12 +12,14 @@ const pollMs = 250;
  * Shows progress until all moves have finished, and returns the final state. The cluster runs the moves,
  * so they continue if the command is interrupted.
  *
+ * @param isPlaced Given for a change of members, which neither waits for the job that moves ranges nor fails with it.
  * @throws MOVE_REFUSED if the moves are paused, or if a job that was seen running has been canceled.
  */
 export async function untilBalanced(
   client: ThemisClient,
   terminal: Terminal,
   started?: Balance,
+  isPlaced?: () => Promise<boolean>,
 ): Promise<Balance> {
   const progress = new Progress(progressSink(terminal), 'entities');
   let problem: string | undefined;
@@ -26,13 +28,15 @@ export async function untilBalanced(
   try {
     for (; ; await new Promise((resolve) => setTimeout(resolve, pollMs))) {
       const balance = await client.request<Balance>('GET', balancePath).catch(statusDuringElection);
-      awaited ??= runningJobOf(balance);
+      if (isPlaced === undefined) awaited ??= runningJobOf(balance);
       mustBeAbleToFinish(balance, awaited);
       if (balance.state === 'balanced') return balance;
+      const movesOnlyRanges = runningJobOf(balance) !== undefined && balance.replicas.length === 0;
+      if (movesOnlyRanges && (await isPlaced?.()) === true) return balance;
       if (balance.problem !== undefined && balance.problem !== problem)
         terminal.stderr.write(`\n${balance.problem}\n`);
       problem = balance.problem;
-      if (balance.progress !== undefined)
+      if (balance.progress !== undefined && isPlaced === undefined)
         progress.update(balance.progress.entities, balance.progress.done);
       else if (balance.replicas.length > 0 && balance.replicas.length !== replicasLeft)
         terminal.stderr.write(

@@ -57,6 +57,9 @@ export class Manager {
   /** The splits and merges that the most recent load measurement suggests. */
   suggestions: readonly Suggestion[] = [];
   busyLeader: BusyLeader | undefined;
+  /** The result of the last `probeMetadata`. */
+  metadataProblem: string | undefined;
+  #isProbing = false;
   readonly #writes = new ShardRates(
     ({ shard_commits = {} }) =>
       new Map(Object.entries(shard_commits).map(([shard, count]) => [Number(shard), count])),
@@ -116,6 +119,13 @@ export class Manager {
       if (!isThemisError(error)) throw error;
       return error.code === 'NOT_LEADER' ? undefined : error.message;
     }
+  }
+
+  /** Checks an external metadata store for a monitor. An idle manager does not use the store, and so would not notice its failure. */
+  async probeMetadata(): Promise<void> {
+    if (this.#isProbing || this.metadata.store === this.metadata.embedded) return;
+    this.#isProbing = true;
+    this.metadataProblem = await this.checkMetadata().finally(() => (this.#isProbing = false));
   }
 
   /** Restores the cluster state in a metadata store that has lost it, from the copy kept in shard 1. */

@@ -48,7 +48,7 @@ export interface ShardGuardDeps {
    */
   readonly read: (signedRequest: string) => SignedOperation;
   readonly onVerified: (shard: number, operation: SignedOperation) => void;
-  readonly onRefused: (shard: number) => void;
+  readonly onRefused: (shard: number, reason: string) => void;
 }
 
 /**
@@ -105,10 +105,9 @@ export class ShardGuard {
     const { voters } = seen.placedShard(shard);
     if (!voters.includes(nodeId) || voters.length > votersWanted(placement, { shard, owned }))
       return;
-    this.#deps.onRefused(shard);
-    throw memberRefused(
-      `${shardName(shard)} needs its replica on node ${nodeId}, and no operator has authorized that node to leave`,
-    );
+    const reason = `${shardName(shard)} needs its replica on node ${nodeId}, and no operator has authorized that node to leave`;
+    this.#deps.onRefused(shard, reason);
+    throw memberRefused(reason);
   }
 
   /** @throws MEMBER_CHANGE_REFUSED unless an operator has added the node. */
@@ -172,7 +171,7 @@ export class ShardGuard {
     } catch (error) {
       if (!isThemisError(error)) throw error;
       const { nodes, onRefused } = this.#deps;
-      onRefused(shard);
+      onRefused(shard, error.message);
       throw refusal(
         `node ${nodes.nodeId}, which leads ${shardName(shard)}, refuses: ${error.message}`,
       );

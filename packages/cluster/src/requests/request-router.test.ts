@@ -102,6 +102,18 @@ describe('a request that another node leads', () => {
     expect(await write([unknown, undefined], spent)).toEqual(once);
   });
 
+  test('is sent again if it only reads, and never has an unknown outcome', async () => {
+    const safe = { isSafe: true };
+    expect(await write([unknown, undefined], safe)).toEqual({ outcome: 'done', asked: 2 });
+    const broken = themisError('CONNECTION_FAILED', { message: 'm', details: { sent: true } });
+    const request = requestOf({
+      ...safe,
+      remainingMs: () => 0,
+      forward: () => Promise.reject(broken),
+    });
+    expect(await outcomeOf(routerOf(2).atLeader(request))).toBe('NO_LEADER');
+  });
+
   test.each([
     [true, 'UNKNOWN_OUTCOME'],
     [false, 'done'],

@@ -221,10 +221,14 @@ export class RequestRouter {
     leadership: Leadership,
   ): Promise<Outcome<Response>> {
     assert(request.forwardedBy === undefined, 'invariant 1: a request is forwarded at most once');
+    const inDoubt = (error: Error, cause = error): Outcome<Response> =>
+      request.isSafe === true
+        ? { type: 'not-done', error: this.#noLeader(leadership, cause) }
+        : { type: 'unknown', error };
     try {
       const { response, refusal } = await request.forward(leader);
       if (refusal === undefined) return { type: 'response', response };
-      if (refusal.code === 'UNKNOWN_OUTCOME') return { type: 'unknown', error: refusal };
+      if (refusal.code === 'UNKNOWN_OUTCOME') return inDoubt(refusal);
       const isNotDone = refusal.code === 'NOT_LEADER' || wasRefusedOnArrival(refusal);
       return isNotDone
         ? { type: 'not-done', error: refusal }
@@ -232,7 +236,7 @@ export class RequestRouter {
     } catch (error) {
       if (hasCode(error, 'NOT_LEADER')) return { type: 'not-done', error };
       if (request.isClientGone) throw error;
-      if (mayHaveTakenEffect(error)) return { type: 'unknown', error: unknownOutcome(error) };
+      if (mayHaveTakenEffect(error)) return inDoubt(unknownOutcome(error), error);
       if (!hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT', 'REQUEST_CANCELLED')) throw error;
       return { type: 'not-done', error: this.#noLeader(leadership, error) };
     }

@@ -20,6 +20,8 @@ export interface ClusterRequest<Response extends ClusterResponse> {
   readonly forwardedBy: number | undefined;
   /** The request has an idempotency key: it takes effect once, however often it is sent. */
   readonly isKeyed: boolean;
+  /** The request changes nothing, so a lost response leaves no doubt. */
+  readonly isSafe?: boolean;
   /**
    * False once part of a streamed body has been read: that part cannot be sent again, and may have been
    * committed.

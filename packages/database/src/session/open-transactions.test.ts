@@ -71,3 +71,14 @@ test.each([
   expect(await codeOf(transactions.commit(user, id))).toBe(told);
   expect(transactions.find(id, user).state).toBe(state);
 });
+
+test('a transaction that a stopping server rolls back is lost, so that clients run it again', async () => {
+  const ended = themisError('TRANSACTION_ENDED', { message: 'the transaction is rolled-back' });
+  const { transactions, id } = await begin(ended);
+  const interrupted = transactions.use(user, id, () => {
+    transactions.rollbackAll();
+    return Promise.reject(ended);
+  });
+  await expect(interrupted).rejects.toMatchObject({ code: 'TRANSACTION_LOST' });
+  await expect(transactions.commit(user, id)).rejects.toMatchObject({ code: 'TRANSACTION_LOST' });
+});

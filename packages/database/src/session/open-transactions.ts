@@ -338,10 +338,10 @@ export class OpenTransactions {
     }
   }
 
-  /** Called when the server stops. */
+  /** Called when the server stops. A client may run a lost transaction again. */
   rollbackAll(): void {
     for (const entry of this.#open.values()) {
-      this.#end(entry, entry.isCommitting ? 'unknown' : 'rolled-back');
+      this.#end(entry, entry.isCommitting ? 'unknown' : 'lost');
     }
   }
 
@@ -358,6 +358,8 @@ export class OpenTransactions {
       if (validating !== undefined) await validating;
       return result;
     } catch (thrown) {
+      if (entry.state === 'lost' && hasCode(thrown, 'TRANSACTION_ENDED'))
+        throw transactionLost(entry.id);
       const error = await validatedError(transaction, thrown);
       if (hasCode(error, 'WRITE_CONFLICT') && entry.state === 'open') {
         entry.hasConflicted = true;

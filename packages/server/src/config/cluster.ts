@@ -42,30 +42,20 @@ export function checkCluster(
   }
 }
 
-/** The cluster settings that also apply to a standalone node with several shards. */
-const usedAlone = [
-  'node',
-  'shards',
-  'manageMs',
-  'autoReshard',
-  'shardBytesMax',
-  'wholeBytesMax',
-  'moveLatencyMs',
-  'diskReserveBytes',
-  'maxClockOffsetMs',
-];
+/** The settings by which a node finds its place in a cluster. A server that has grown into one has stored its own. */
+const ofMembers = ['id', 'listen', 'peers', 'join', 'hostPattern', 'initialNodes', 'regions'];
 
-/** Rejects cluster settings without `cluster.node`, because the node would silently run standalone. */
+/** Rejects these settings without `cluster.node`, because the node would silently run standalone. */
 function mustBeUnused(sources: Readonly<Record<string, string>>): void {
-  for (const [name, source] of Object.entries(sources)) {
-    if (!name.startsWith('cluster.') || source === 'default') continue;
-    if (usedAlone.includes(name.slice('cluster.'.length))) continue;
-    throw refused(
-      name,
-      sources,
-      'cluster.node is needed with it: set the ID of this node, 1 or higher',
-    );
-  }
+  const name = ofMembers
+    .map((each) => `cluster.${each}`)
+    .find((each) => (sources[each] ?? 'default') !== 'default');
+  if (name === undefined) return;
+  throw refused(
+    name,
+    sources,
+    'cluster.node is needed with it: set the ID of this node, 1 or higher',
+  );
 }
 
 function refused(name: string, sources: Readonly<Record<string, string>>, why: string): Error {

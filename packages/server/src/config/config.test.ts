@@ -152,6 +152,14 @@ describe('a cluster', () => {
     expect(given).toEqual(cluster);
   });
 
+  test('of a server that has grown needs no cluster.node', () => {
+    const { cluster } = makeConfig({
+      'cluster.metadata': 'etcd://127.0.0.1:2379',
+      'cluster.replicas': 5,
+    });
+    expect(cluster).toMatchObject({ node: 0, replicas: 5 });
+  });
+
   test('requires cluster.node', () => {
     expect(makeConfig().cluster.node).toBe(0);
   });

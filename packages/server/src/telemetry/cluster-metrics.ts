@@ -174,11 +174,14 @@ export function watchAvailability(
   );
   registry.gauge(
     'themis_cluster_move_stuck',
-    '1 if this node is the manager and a range or replica move has failed or waits for a node that is down, otherwise 0.',
+    '1 if this node is the manager and a range or replica move has failed or waits for a node that is down, or the metadata store is unusable; otherwise 0.',
     () => {
       const { manager, leadership } = cluster;
       if (manager === undefined || !leadership.isLeading) return 0;
-      return Number(manager.jobs.task.problem !== undefined || manager.placer.isStuck);
+      return Number(
+        (manager.jobs.task.problem ?? manager.metadataProblem) !== undefined ||
+          manager.placer.isStuck,
+      );
     },
   );
 }

@@ -71,6 +71,7 @@ export class ServerMetrics {
   #errorCount = 0;
   #askEngine: (() => Promise<boolean>) | undefined;
   #updateSizes: (() => Promise<void>) | undefined;
+  #probeMetadata: (() => void) | undefined;
   #isCompactionPending = false;
   inFlight = 0;
   /** The wall clock when this node last sent a backup to its end. */
@@ -121,6 +122,7 @@ export class ServerMetrics {
   #isDiskStalled = (): boolean => false;
 
   async #readStoredValues(): Promise<void> {
+    this.#probeMetadata?.();
     this.#isCompactionPending = (await this.#askEngine?.()) ?? false;
     await this.#updateSizes?.();
     // A failed replica cannot be read, and the other metrics are then needed most.
@@ -140,6 +142,10 @@ export class ServerMetrics {
     const { data, cluster, disk, statements } = parts;
     this.#updateSizes = watchSizes({ registry, named: this.#named }, data, disk);
     watchAvailability(registry, data.shards, cluster);
+    // A scrape does not wait for a store that may be down, so the next one shows the result.
+    this.#probeMetadata = () => {
+      if (cluster.leadership.isLeading) cluster.manager?.probeMetadata().catch(data.env.reportBug);
+    };
     const { diskHealth } = data;
     this.#isDiskStalled = () => diskHealth.stall !== undefined;
     registry.gauge('themis_disk_stalled', '1 while the disk does not respond, otherwise 0.', () =>

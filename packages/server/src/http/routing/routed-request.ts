@@ -25,6 +25,10 @@ export class RoutedRequest implements ClusterRequest<HttpResponse> {
     this.#mayCommit = mayCommit;
   }
 
+  get isSafe(): boolean {
+    return this.#ctx.method === 'GET';
+  }
+
   get isRepeatable(): boolean {
     return this.#ctx.isRepeatable;
   }

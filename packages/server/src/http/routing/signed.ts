@@ -41,7 +41,11 @@ export async function mustBeSigned(
   } catch (error) {
     if (hasCode(error, 'CAPABILITY_DENIED')) audit.count('CAPABILITY_DENIED', facts);
     if (hasCode(error, 'SIGNATURE_INVALID', 'REQUEST_REPLAYED'))
-      audit.count('SIGNATURE_FAILED', facts);
+      audit.count('SIGNATURE_FAILED', {
+        ...facts,
+        request: `${route.method} ${route.path}`,
+        reason: error.code,
+      });
     throw error;
   }
   const { nonce, operator, serial } = ctx.signedRequest;

@@ -270,7 +270,8 @@ function guardOf(
     admissions,
     onVerified: (shard, { id }) =>
       audit?.count('SIGNATURE_VERIFIED', { who: shardName(shard), operation_id: id }),
-    onRefused: (shard) => audit?.count('SIGNATURE_FAILED', { who: shardName(shard) }),
+    onRefused: (shard, reason) =>
+      audit?.count('SIGNATURE_FAILED', { who: shardName(shard), reason }),
   });
 }
 

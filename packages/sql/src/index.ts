@@ -44,7 +44,9 @@ export {
   routineKindOf,
   routineByKey,
   routineOf,
+  editorOf,
 } from './functions/resolve.ts';
+export type { Drafts, Editor } from './drafts.ts';
 export type { RoutineDefinition } from './routines/definition.ts';
 export { innerArray, shapeOf } from './dimensions.ts';
 export * as calendar from './types/calendar.ts';

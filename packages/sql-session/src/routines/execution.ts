@@ -58,6 +58,7 @@ import {
 } from '../system-catalog/names/binding-schema.ts';
 import type { RunningStatement } from '../system-catalog/session-catalog.ts';
 import { isErrorOfCode, withContext, type CodeSession } from './call-stack.ts';
+import type { VariableDrafts } from './variable-drafts.ts';
 import { runLocking } from '../statement/run-locking.ts';
 
 type ModifiedType = sqlTree.ModifiedType;
@@ -77,6 +78,7 @@ export interface Slots {
   readonly declaredCollations?: readonly (CollationRef | undefined)[] | undefined;
   /** The fields of each assigned `record`, with the modifiers, domains and collations that an anonymous row type lacks. */
   readonly recordFields?: readonly (readonly RecordField[] | undefined)[] | undefined;
+  readonly drafts?: VariableDrafts | undefined;
 }
 
 export interface Rows {
@@ -285,34 +287,54 @@ export class RoutineExecution {
     return expression;
   }
 
-  #compute(expression: CodeExpression, params: readonly Value[]): Awaitable<Value> {
+  /** @param edited The slot of a variable that the expression may change in place. */
+  #compute(
+    expression: CodeExpression,
+    { slots: read }: Sql,
+    { values, drafts }: Slots,
+    edited: number | undefined,
+  ): Awaitable<Value> {
     const { context, clock } = this.#state;
+    const params = read.map((slot) => values[slot]!);
     const work = (): Awaitable<Value> => {
       // The caller may have read its rows already, and this expression may decide which of their values it returns.
       if (expression.definitions.length > 0)
         this.#transaction.useDefinitions(expression.definitions, true);
       return expression.evaluate(params, clock, {
         context: new CodeContext(context),
-        call: (through, args) =>
-          through(args, this.#transaction, {
+        call: (through, args) => {
+          drafts?.share(args, read);
+          return through(args, this.#transaction, {
             session: context,
             snapshot: this.options.snapshot,
             check: this.options.check,
-          }),
+          });
+        },
+        edit:
+          edited === undefined
+            ? undefined
+            : (editor, args) => drafts!.edit(edited, editor, args, read, context),
       });
     };
     return expression.readsSnapshot ? this.#asStatement(work) : work();
   }
 
-  /** Evaluates an expression, and converts the result as an assignment to `target` does. */
-  *evaluate(sql: Sql, slots: Slots, target?: AssignmentTarget): Task<Datum> {
+  /**
+   * Evaluates an expression, and converts the result as an assignment to `target` does.
+   *
+   * @param replaced The slot of the variable in which the caller will store the result.
+   */
+  *evaluate(sql: Sql, slots: Slots, target?: AssignmentTarget, replaced?: number): Task<Datum> {
     const expression = this.#compile(sql, slots, target);
     if (expression !== undefined) {
-      const value = this.#compute(
-        expression,
-        sql.slots.map((slot) => slots.values[slot]!),
-      );
-      return opened(value instanceof Promise ? yield* awaited(value) : value, expression.type);
+      const { editedParameter, readsSnapshot } = expression;
+      // An expression with a snapshot may be repeated.
+      const isEdit =
+        editedParameter !== undefined && sql.slots[editedParameter] === replaced && !readsSnapshot;
+      const computed = this.#compute(expression, sql, slots, isEdit ? replaced : undefined);
+      const value = computed instanceof Promise ? yield* awaited(computed) : computed;
+      if (!isEdit) slots.drafts?.share(value, sql.slots);
+      return opened(value, expression.type);
     }
     if (target?.part !== undefined)
       throw unsupported(
@@ -349,10 +371,15 @@ export class RoutineExecution {
       values: [...slots.values, value],
       types: [...slots.types, plain(type)],
     };
-    return (yield* this.evaluate(partAssignments.get(sql)!, more, {
-      ...slots.types[slot]!,
-      part: part!,
-    })).value;
+    return (yield* this.evaluate(
+      partAssignments.get(sql)!,
+      more,
+      {
+        ...slots.types[slot]!,
+        part: part!,
+      },
+      slot,
+    )).value;
   }
 
   /** Validates what has been read so far, before the client is told of it. */
@@ -389,6 +416,7 @@ export class RoutineExecution {
         '0A000',
         `${text.trim().split(/\s/, 1)[0]!.toUpperCase()} is not allowed in a function`,
       );
+    slots.drafts?.release(sql.slots);
     const variables = {
       ...variablesOf(sql, slots),
       tables: tables.map(({ name }, i) => ({ name, parameter: sql.slots.length + i + 1 })),

@@ -21,6 +21,7 @@ import {
   type RoutineExecution,
   type Slots,
 } from './execution.ts';
+import { VariableDrafts } from './variable-drafts.ts';
 
 type ModifiedType = sqlTree.ModifiedType;
 
@@ -36,7 +37,10 @@ export class Frame implements Slots {
   readonly declaredCollations: (CollationRef | undefined)[] = [];
   readonly recordFields: (readonly RecordField[] | undefined)[] = [];
   readonly execution: RoutineExecution;
+  readonly drafts: VariableDrafts = new VariableDrafts();
   readonly #bytes: number[] = [];
+  /** The size of each variable when it was last measured. Measuring after each edit would take quadratic time. */
+  readonly #measuredBytes: number[] = [];
 
   constructor(variables: readonly Variable[], given: Slots, execution: RoutineExecution) {
     this.variables = variables;
@@ -97,7 +101,13 @@ export class Frame implements Slots {
 
   *compute(target: Target, sql: Sql): Task<void> {
     const type = this.typeOf(target);
-    const datum = yield* this.execution.evaluate(sql, this, type);
+    const isWhole = type !== undefined && target.field === undefined;
+    const datum = yield* this.execution.evaluate(
+      sql,
+      this,
+      type,
+      isWhole ? target.slot : undefined,
+    );
     if (type !== undefined) return this.#put(target, datum.value);
     // The output parameters of a function have no modifiers, so nothing is unknown about its result.
     const call = sqlTree.nodeAs(soleExpression(sql.parsed.tree), 'FuncCall');
@@ -180,10 +190,19 @@ export class Frame implements Slots {
         '22004',
         `null value cannot be assigned to variable "${name}" declared NOT NULL`,
       );
-    const bytes = this.execution.sizeOf(value);
+    const bytes = this.#sizeOf(slot, value);
     this.execution.charge(bytes - (this.#bytes[slot] ?? 0));
     this.#bytes[slot] = bytes;
     this.values[slot] = value;
+  }
+
+  #sizeOf(slot: number, value: Value): number {
+    const drafts = this.drafts.assigned(slot, value);
+    const measured = this.#measuredBytes[slot] ?? 0;
+    if (drafts !== undefined && drafts.addedBytes < measured / 2)
+      return measured + drafts.addedBytes;
+    if (drafts !== undefined) drafts.addedBytes = 0;
+    return (this.#measuredBytes[slot] = this.execution.sizeOf(value));
   }
 }
 

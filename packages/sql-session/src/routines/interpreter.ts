@@ -372,7 +372,8 @@ export class Interpreter implements Place {
 
   *#outputs(): Task<Value> {
     const { parameters, kind } = this.#routine;
-    const { values, types: all } = this.#frame;
+    const { values, types: all, drafts } = this.#frame;
+    drafts.release(parameters.keys());
     const outputs = parameters.flatMap((each, i) =>
       isOutput(each) ? { value: values[i]!, type: all[i]!.type } : [],
     );

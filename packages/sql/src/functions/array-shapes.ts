@@ -2,9 +2,10 @@
 import { equalValues, isArray, compareValues, type Value } from '@themisdb/base';
 import { callUnitsMax, documentUnits, elementUnits, spend } from '../budget.ts';
 import { type SqlContext, type SqlType } from '../contract.ts';
+import { appended, spliced, writable } from '../drafts.ts';
 import { sqlError } from '../errors.ts';
 import { newer, volatile, type Library } from '../routines/definition.ts';
-import { shallow, shaped, takesNulls, total } from '../routines/definition.ts';
+import { edits, shallow, shaped, takesNulls, total } from '../routines/definition.ts';
 import { lowerBoundOf, otherLowerBound, type List } from '../types/containers.ts';
 import {
   asItem,
@@ -19,11 +20,13 @@ import { Collect, mappedItems } from './accumulators.ts';
 
 const lengthMax = 2 ** 27 - 1;
 
-function reserveElements(length: number, context: SqlContext): void {
+/** @param existing The number of elements that the arguments have paid for. */
+function reserveElements(length: number, context: SqlContext, existing = 0): void {
   if (length > lengthMax)
     throw sqlError('54000', `array size exceeds the maximum allowed (${lengthMax})`);
-  spend(context, 4 * length);
-  if (length > 256) context.charge(8 * length);
+  const added = length - existing;
+  spend(context, 4 * added);
+  if (added > 256) context.charge(8 * added);
 }
 
 const sizeOf = (shape: readonly number[]): number =>
@@ -98,21 +101,24 @@ function assign(
     throw sqlError('2202E', 'array subscript out of range');
   if (ranges.some(([from]) => from < 1 || (from > 1 && old.length === 0))) throw otherLowerBound();
   const shape = ranges.map(([, to], i) => Math.max(to, old[i] ?? 0));
-  reserveElements(sizeOf(shape), context);
-  spend(context, elementUnits * sizeOf(shape));
+  reserveElements(sizeOf(shape), context, sizeOf(old));
+  spend(context, elementUnits * (sizeOf(shape) - sizeOf(old)));
   if (source.length < sizeOf(ranges.map(([from, to]) => to - from + 1)))
     throw sqlError('2202E', 'source array too small');
-  const offsets = ranges.reduce(
-    (outer, [from, to], i) =>
-      outer.flatMap((at) =>
-        Array.from({ length: to - from + 1 }, (_, n) => at * shape[i]! + from - 1 + n),
-      ),
-    [0],
-  );
-  const before = elementsOf(element, items);
-  const elements = Array.from({ length: sizeOf(shape) }, (_, i) => before[i] ?? null);
-  for (const [i, at] of offsets.entries()) elements[at] = source[i]!;
-  return withShape(element, elements, shape);
+  if (old.length === 0) return withShape(element, source.slice(0, sizeOf(shape)), shape);
+  let next = 0;
+  const fill = (list: List, dimension: number): List => {
+    const [from, to] = ranges[dimension]!;
+    const filled = writable(list, context);
+    while (filled.length < to) filled.push(null);
+    for (let at = from - 1; at < to; at++)
+      filled[at] =
+        dimension === ranges.length - 1
+          ? source[next++]!
+          : asItem(element, fill(innerArray(element, filled[at])!, dimension + 1));
+    return filled;
+  };
+  return fill(items, 0);
 }
 
 /** Stands for an omitted upper bound of a slice, and its negation for an omitted lower one. */
@@ -153,7 +159,7 @@ function defineSubscripts(library: Library): void {
           context,
         );
       },
-    { ...takesNulls, ...shaped },
+    { ...takesNulls, ...shaped, ...edits },
   );
   library.generic<Assignment<List | null>>(
     'array_set_slice(anyarray, anyarray, int4, variadic int4) → anyarray',
@@ -162,7 +168,7 @@ function defineSubscripts(library: Library): void {
         source === null
           ? items
           : assign(element!, items ?? [], elementsOf(element!, source), bounds, context),
-    { ...takesNulls, ...shaped },
+    { ...takesNulls, ...shaped, ...edits },
   );
 }
 
@@ -173,14 +179,14 @@ function concatenated(
   context: SqlContext,
 ): List | null {
   if (!a?.length || !b?.length) return a?.length ? a : (b ?? a);
-  reserveElements(a.length + b.length, context);
+  reserveElements(a.length + b.length, context, a.length);
   const depth = Math.max(shapeOf(element, a).length, shapeOf(element, b).length);
   const [first, second] = [a, b].map((each) =>
     shapeOf(element, each).length < depth ? [asItem(element, each)] : each,
   ) as [List, List];
   if (!equalValues(shapeOf(element, first).slice(1), shapeOf(element, second).slice(1)))
     throw sqlError('2202E', 'cannot concatenate incompatible arrays');
-  return [...first, ...second];
+  return appended(first, second, context);
 }
 
 function accumulated(
@@ -266,21 +272,23 @@ export function defineArrayShapes(library: Library): void {
   library.generic<[List | null, Value]>(
     `|| array_append(${array}, ${item}) → ${array}`,
     ({ result }) =>
-      ([items, last]) => [...plain(result, items), last],
-    flags,
+      ([items, last], context) =>
+        appended(plain(result, items), [last], context),
+    { ...flags, ...edits },
   );
   library.generic<[Value, List | null]>(
     `|| array_prepend(${item}, ${array}) → ${array}`,
     ({ result }) =>
-      ([first, items]) => [first, ...plain(result, items)],
-    flags,
+      ([first, items], context) =>
+        spliced(plain(result, items), 0, 0, [first], context),
+    { ...flags, editedArgument: 1 },
   );
   library.generic<[List | null, List | null]>(
     `|| array_cat(${array}, ${array}) → ${array}`,
     ({ result }) =>
       (args, context) =>
         concatenated(result.element!, ...args, context),
-    flags,
+    { ...flags, ...edits },
   );
   library.define<[List]>('unnest(anyarray) → setof anyelement', ([items]) => items, shallow);
   // The operand of ANY and ALL.

@@ -1,8 +1,9 @@
 /** The operators and functions of the extension hstore. */
 import type { Value } from '@themisdb/base';
+import { merged, without } from '../drafts.ts';
 import { sqlError } from '../errors.ts';
 import type { Library } from '../routines/definition.ts';
-import { shaped, slow, stable, takesNulls } from '../routines/definition.ts';
+import { edits, shallow, shaped, slow, stable, takesNulls } from '../routines/definition.ts';
 import { fitted, type List } from '../types/containers.ts';
 import {
   hstoreJson,
@@ -29,12 +30,8 @@ function selected(store: Hstore, keys: Texts, isKept: boolean): Hstore {
 }
 
 const routines: Readonly<Record<string, (store: Hstore, other: never) => Value>> = {
-  '-> fetchval(hstore, text) → text': get,
   '-> slice_array(hstore, text[]) → text[]': (store, keys: Texts) =>
     keys.map((key) => get(store, key)),
-  '|| hs_concat(hstore, hstore) → hstore': (a, b: Hstore) =>
-    hstoreOf([...Object.entries(b), ...Object.entries(a)]),
-  '? exist isexists(hstore, text) → bool': has,
   '?& exists_all(hstore, text[]) → bool': (store, keys: Texts) =>
     keys.every((key) => key === null || has(store, key)),
   '?| exists_any(hstore, text[]) → bool': (store, keys: Texts) =>
@@ -44,7 +41,6 @@ const routines: Readonly<Record<string, (store: Hstore, other: never) => Value>>
     Object.entries(b).every((pair) => hasPair(a, pair)),
   '<@ hs_contained(hstore, hstore) → bool': (a, b: Hstore) =>
     Object.entries(a).every((pair) => hasPair(b, pair)),
-  '- delete(hstore, text) → hstore': (store, key: string) => selected(store, [key], false),
   '- delete(hstore, text[]) → hstore': (store, keys: Texts) => selected(store, keys, false),
   '- delete(hstore, hstore) → hstore': (a, b: Hstore) =>
     hstoreOf(Object.entries(a).filter((pair) => !hasPair(b, pair))),
@@ -64,6 +60,26 @@ const routines: Readonly<Record<string, (store: Hstore, other: never) => Value>>
 export function defineHstore(library: Library): void {
   for (const [signature, body] of Object.entries(routines))
     library.define<[Hstore, never]>(signature, (args) => body(...args));
+  library.define<[Hstore, string]>(
+    '-> fetchval(hstore, text) → text',
+    (args) => get(...args),
+    shallow,
+  );
+  library.define<[Hstore, string]>(
+    '? exist isexists(hstore, text) → bool',
+    (args) => has(...args),
+    shallow,
+  );
+  library.define<[Hstore, Hstore]>(
+    '|| hs_concat(hstore, hstore) → hstore',
+    ([a, b], context) => merged(a, Object.entries(b), context),
+    edits,
+  );
+  library.define<[Hstore, string]>(
+    '- delete(hstore, text) → hstore',
+    ([store, key], context) => without(store, [key], context),
+    edits,
+  );
   library.define<[Hstore]>('hstore_to_jsonb_loose(hstore) → jsonb', ([store], context) =>
     parseDocument(hstoreJson(store, true), context),
   );
@@ -75,8 +91,9 @@ export function defineHstore(library: Library): void {
   // The syntax `SET h[k] = v`.
   library.define<[Hstore | null, ...Texts]>(
     'hstore_set_element(hstore, text, text) → hstore',
-    ([store, ...pair]) => hstoreOf([pair, ...Object.entries(store ?? {})]),
-    takesNulls,
+    ([store, ...pair], context) =>
+      merged(store ?? hstoreOf([]), Object.entries(hstoreOf([pair])), context),
+    { ...takesNulls, ...edits },
   );
   library.define<[List]>('hstore(text[]) → hstore', ([array]) => hstoreOfArray(array), {
     ...slow,

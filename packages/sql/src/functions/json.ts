@@ -10,8 +10,10 @@ import {
   type Budget,
 } from '../budget.ts';
 import { type SqlContext, type SqlType } from '../contract.ts';
+import { appended, merged, spliced, without, writable } from '../drafts.ts';
 import { sqlError, sqlstateOf } from '../errors.ts';
 import {
+  edits,
   shallow,
   shaped,
   stable,
@@ -346,32 +348,37 @@ function container(document: Value, action: string): List | ValueObject {
   throw invalidParameter(`cannot ${action} scalar`);
 }
 
-function withoutKeys(document: Value, keys: List, context: SqlContext): Value {
+function withoutKeys(document: Value, keys: Path, context: SqlContext): Value {
   const parts = container(document, 'delete from');
   if (isArray(parts))
     return parts.filter((item) => typeof item !== 'string' || !includes(keys, item, context));
-  return objectOf(Object.entries(parts).filter(([key]) => !includes(keys, key, context)));
+  return without(parts, keys, context);
 }
 
 type Edit = 'delete' | 'replace' | 'set' | 'insert before' | 'insert after';
 
-function edit(document: Value, path: Path, kind: Edit, value: Value, depth = 0): Value {
+function edit(
+  document: Value,
+  path: Path,
+  kind: Edit,
+  value: Value,
+  context: SqlContext,
+  depth = 0,
+): Value {
   const step = path[depth];
   if (step === undefined) return document;
   if (step === null) throw sqlError('22004', `path element at position ${depth + 1} is null`);
   const isLast = depth === path.length - 1;
   const creates = isLast && kind !== 'delete' && kind !== 'replace';
+  const changed = (part: Value): Value =>
+    isLast ? value : edit(part, path, kind, value, context, depth + 1);
   if (isJsonObject(document)) {
     const exists = Object.hasOwn(document, step);
     if (!exists && !creates) return document;
-    if (isLast && kind === 'delete')
-      return objectOf(Object.entries(document).filter(([key]) => key !== step));
+    if (isLast && kind === 'delete') return without(document, [step], context);
     if (isLast && exists && kind.startsWith('insert'))
       throw invalidParameter('cannot replace existing key');
-    return objectOf([
-      ...Object.entries(document),
-      [step, isLast ? value : edit(document[step]!, path, kind, value, depth + 1)],
-    ]);
+    return merged(document, [[step, changed(document[step]!)]], context);
   }
   if (!isArray(document)) return document;
   if (!isIndex(step))
@@ -381,12 +388,11 @@ function edit(document: Value, path: Path, kind: Edit, value: Value, depth = 0):
     );
   const index = Number(step) + (Number(step) < 0 ? document.length : 0);
   if (index < 0 || index >= document.length)
-    return !creates ? document : index < 0 ? [value, ...document] : [...document, value];
-  if (!isLast) return document.with(index, edit(document[index]!, path, kind, value, depth + 1));
-  if (kind === 'delete') return document.toSpliced(index, 1);
-  return kind.startsWith('insert')
-    ? document.toSpliced(index + (kind === 'insert after' ? 1 : 0), 0, value)
-    : document.with(index, value);
+    return creates ? spliced(document, Math.max(0, index), 0, [value], context) : document;
+  if (isLast && kind === 'delete') return spliced(document, index, 1, [], context);
+  return isLast && kind.startsWith('insert')
+    ? spliced(document, index + (kind === 'insert after' ? 1 : 0), 0, [value], context)
+    : spliced(document, index, 1, [changed(document[index]!)], context);
 }
 
 /** Unlike `edit`, this creates the missing parts of the path, and fills gaps in arrays with null. */
@@ -401,17 +407,20 @@ function assign(
   const document = found === undefined ? (isIndex(step) ? [] : objectOf([])) : found;
   if (isJsonObject(document)) {
     const member = Object.hasOwn(document, step) ? document[step] : undefined;
-    return objectOf([...Object.entries(document), [step, assign(member, rest, value, context)]]);
+    return merged(document, [[step, assign(member, rest, value, context)]], context);
   }
   if (!isArray(document)) throw invalidParameter('cannot replace existing key');
   if (!isIndex(step)) throw sqlError('22P02', `path element is not an integer: ${quoted(step)}`);
   const index = Number(step) + (Number(step) < 0 ? document.length : 0);
   if (index < 0) throw invalidParameter(`path element is out of range: ${step}`);
-  spend(context, 4 * index);
-  context.charge(8 * index);
-  return Array.from({ length: Math.max(index + 1, document.length) }, (_, i) =>
-    i === index ? assign(document[i], rest, value, context) : (document[i] ?? null),
-  );
+  const padding = Math.max(0, index - document.length);
+  spend(context, 4 * padding);
+  context.charge(8 * padding);
+  const item = assign(document[index], rest, value, context);
+  const items = writable(document, context);
+  while (items.length < index) items.push(null);
+  items[index] = item;
+  return items;
 }
 
 function stripNulls(document: Value): Value {
@@ -464,54 +473,69 @@ function defineJsonb(library: Library): void {
     keys.some((key) => key !== null && hasKey(document, key, context)));
   test<Path>('?& jsonb_exists_all(jsonb, text[])', (document, keys, context) =>
     keys.every((key) => key === null || hasKey(document, key, context)));
-  library.define<[Value, Value]>('|| jsonb_concat(jsonb, jsonb) → jsonb', (args, context) => {
-    const [a, b] = [fromJsonb(args[0]), fromJsonb(args[1])];
-    if (isJsonObject(a) && isJsonObject(b))
-      return objectOf([...Object.entries(a), ...Object.entries(b)]);
-    const [first, second] = [a, b].map((part) => (isArray(part) ? part : [part])) as [List, List];
-    if (first.length + second.length > 256) context.charge(8 * (first.length + second.length));
-    return [...first, ...second];
-  });
-  library.define<[Value, string]>('- jsonb_delete(jsonb, text) → jsonb', ([value, key], context) =>
-    withoutKeys(fromJsonb(value), [key], context),
+  library.define<[Value, Value]>(
+    '|| jsonb_concat(jsonb, jsonb) → jsonb',
+    (args, context) => {
+      const [a, b] = [fromJsonb(args[0]), fromJsonb(args[1])];
+      if (isJsonObject(a) && isJsonObject(b)) return merged(a, Object.entries(b), context);
+      const [first, second] = [a, b].map((part) => (isArray(part) ? part : [part])) as [List, List];
+      return appended(first, second, context);
+    },
+    edits,
   );
-  library.define<[Value, Path]>('-(jsonb, text[]) → jsonb', ([value, keys], context) =>
-    withoutKeys(fromJsonb(value), keys, context),
+  library.define<[Value, string]>(
+    '- jsonb_delete(jsonb, text) → jsonb',
+    ([value, key], context) => withoutKeys(fromJsonb(value), [key], context),
+    edits,
   );
-  library.define<[Value, number]>('- jsonb_delete(jsonb, int4) → jsonb', ([value, index]) => {
-    if (isJsonObject(container(fromJsonb(value), 'delete from')))
-      throw invalidParameter('cannot delete from object using integer index');
-    return edit(value, [String(index)], 'delete', null);
-  });
-  library.define<[Value, Path]>('#- jsonb_delete_path(jsonb, text[]) → jsonb', ([value, path]) =>
-    edit(container(fromJsonb(value), 'delete path in'), path, 'delete', null),
+  library.define<[Value, Path]>(
+    '-(jsonb, text[]) → jsonb',
+    ([value, keys], context) => withoutKeys(fromJsonb(value), keys, context),
+    edits,
+  );
+  library.define<[Value, number]>(
+    '- jsonb_delete(jsonb, int4) → jsonb',
+    ([value, index], context) => {
+      if (isJsonObject(container(fromJsonb(value), 'delete from')))
+        throw invalidParameter('cannot delete from object using integer index');
+      return edit(value, [String(index)], 'delete', null, context);
+    },
+    edits,
+  );
+  library.define<[Value, Path]>(
+    '#- jsonb_delete_path(jsonb, text[]) → jsonb',
+    ([value, path], context) =>
+      edit(container(fromJsonb(value), 'delete path in'), path, 'delete', null, context),
+    edits,
   );
   type Change = readonly [Value, Path, Value, boolean?];
   library.define<Change>(
     'jsonb_set(jsonb, text[], jsonb, bool?) → jsonb',
-    ([target, path, value, creates = true]) =>
+    ([target, path, value, creates = true], context) =>
       edit(
         container(fromJsonb(target), 'set path in'),
         path,
         creates ? 'set' : 'replace',
         fromJsonb(value),
+        context,
       ),
+    edits,
   );
   library.define<[Value, Path | null, Value, (boolean | null)?, (string | null)?]>(
     'jsonb_set_lax(jsonb, text[], jsonb, bool?, text?) → jsonb',
-    ([target, path, value, creates = true, treatment = 'use_json_null']) => {
+    ([target, path, value, creates = true, treatment = 'use_json_null'], context) => {
       if (target === null || path === null || creates === null) return null;
       const document = container(fromJsonb(target), 'set path in');
       if (treatment !== null && (value !== null || treatment === 'use_json_null'))
-        return edit(document, path, creates ? 'set' : 'replace', fromJsonb(value));
-      if (treatment === 'delete_key') return edit(document, path, 'delete', null);
+        return edit(document, path, creates ? 'set' : 'replace', fromJsonb(value), context);
+      if (treatment === 'delete_key') return edit(document, path, 'delete', null, context);
       if (treatment === 'return_target') return target;
       if (treatment === 'raise_exception') throw sqlError('22004', 'JSON value must not be null');
       throw invalidParameter(
         'null_value_treatment must be "delete_key", "return_target", "use_json_null", or "raise_exception"',
       );
     },
-    takesNulls,
+    { ...takesNulls, ...edits },
   );
   // The syntax `SET j[a][b] = v`. The flag tells whether the first subscript is an integer.
   library.define<[Value, Value, boolean, ...Path]>(
@@ -522,17 +546,19 @@ function defineJsonb(library: Library): void {
       const document = target === null ? (isIndexed ? [] : objectOf([])) : fromJsonb(target);
       return assign(document, path as string[], fromJsonb(value), context);
     },
-    takesNulls,
+    { ...takesNulls, ...edits },
   );
   library.define<Change>(
     'jsonb_insert(jsonb, text[], jsonb, bool?) → jsonb',
-    ([target, path, value, isAfter = false]) =>
+    ([target, path, value, isAfter = false], context) =>
       edit(
         container(fromJsonb(target), 'set path in'),
         path,
         isAfter ? 'insert after' : 'insert before',
         fromJsonb(value),
+        context,
       ),
+    edits,
   );
   library.define<[Value]>(
     'jsonb_strip_nulls(jsonb) → jsonb',

@@ -12,6 +12,7 @@ import type {
   RoutineKey,
   Cast,
 } from '../contract.ts';
+import { editing, type Editor } from '../drafts.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import {
   Library,
@@ -351,6 +352,15 @@ function instantiate({
       definition.isInterruptible,
     );
   return meteredAggregate(implementation, call);
+}
+
+/** Returns the form of a routine that changes drafts in place, if it has one. */
+export function editorOf({ signature, parameterTypes, resultType }: Routine): Editor | undefined {
+  const definition = definitionOf(signature.text);
+  if (definition === undefined || definition.editedArgument === -1) return undefined;
+  const call = { parameters: parameterTypes, result: resultType };
+  const routine = flattening(definition.instantiate(call) as ScalarRoutine, definition, call);
+  return editing(routine, parameterTypes, definition.editedArgument);
 }
 
 function instantiateConversion(converting: Routine): ScalarRoutine {

@@ -106,6 +106,7 @@ function parseDefinition(
     isInterruptible: flags.isInterruptible ?? false,
     isShaped: flags.isShaped ?? false,
     isNewer: flags.isNewer ?? false,
+    editedArgument: flags.editedArgument ?? -1,
   };
 }
 
@@ -203,6 +204,9 @@ export const volatile: RoutineFlags = { volatility: 'volatile' };
 
 /** For the functions that PostgreSQL has added since version 15. */
 export const newer: RoutineFlags = { isNewer: true };
+
+/** For routines that return their first argument with a change. */
+export const edits: RoutineFlags = { editedArgument: 0 };
 
 /** For routines that regard the dimensions of arrays. */
 export const shaped: RoutineFlags = { isShaped: true };

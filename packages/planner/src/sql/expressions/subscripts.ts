@@ -160,11 +160,12 @@ export function withPart(
     throw unsupported('an assignment to a coordinate of a point', 'Assign point(x, y).');
   if (type.element === undefined) throw notSubscriptable(whole);
   const { isSlice, bounds } = bindBounds(subscripts, site);
-  return callFunction(
+  const changed = callFunction(
     isSlice ? 'array_set_slice' : 'array_set_element',
     [whole, fit(isSlice ? type : type.element, whole.typmod), ...bounds],
     site,
   );
+  return { ...changed, typmod: whole.typmod };
 }
 
 function withField(

@@ -20,7 +20,7 @@ export function assignedInCode(given: Typed, target: AssignmentTarget, site: Sit
   const { part } = target;
   const whole = part
     ? withPart(
-        bind(part.whole, site),
+        { ...bind(part.whole, site), typmod: target.typmod },
         part.steps,
         (type, typmod = -1) => converted(given, { type, typmod }, site),
         site,

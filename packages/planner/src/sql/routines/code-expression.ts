@@ -1,6 +1,13 @@
 // The expressions of stored code. Those without subqueries skip the planner, and are evaluated directly.
 import { awaited, perform, type Awaitable, type Task, type Value } from '@themisdb/base';
-import { mustFitBudget, type pg, type SqlContext, type SqlType } from '@themisdb/sql';
+import {
+  editorOf,
+  mustFitBudget,
+  type Editor,
+  type pg,
+  type SqlContext,
+  type SqlType,
+} from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/catalog';
 import {
   compileExpression,
@@ -35,6 +42,8 @@ export interface CodeEvaluation {
     through: NonNullable<Extract<PlanNode, { type: 'let' }>['through']>,
     args: Value,
   ): Awaitable<Value>;
+  /** Runs the outermost call instead, if the result is assigned to `CodeExpression.editedParameter`. */
+  readonly edit?: ((editor: Editor, args: readonly Value[]) => Value) | undefined;
 }
 
 export interface CodeExpression {
@@ -45,6 +54,8 @@ export interface CodeExpression {
   readonly readsSnapshot: boolean;
   readonly isVolatile: boolean;
   readonly sessionCalls: ReadonlySet<string>;
+  /** The position of the parameter of which the result is a changed copy, as in `array_append($1, 7)`. */
+  readonly editedParameter: number | undefined;
   evaluate(params: readonly Value[], clock: Value, evaluation: CodeEvaluation): Awaitable<Value>;
 }
 
@@ -61,6 +72,18 @@ function needsPlanner(tree: unknown, schema: SqlSchema): boolean {
             isUserAggregate(node.FuncCall, schema)))),
   );
   return needs;
+}
+
+function editIn(
+  call: Expression,
+  parameters: number,
+): { call: Extract<Expression, { type: 'Call' }>; editor: Editor; parameter: number } | undefined {
+  if (call.type !== 'Call') return undefined;
+  const editor = editorOf(call.routine);
+  const edited = editor && call.arguments[editor.position];
+  const parameter =
+    edited?.type === 'Reference' ? Number(/^@(\d+)$/.exec(edited.name)?.[1]) - 1 : NaN;
+  return parameter < parameters ? { call, editor: editor!, parameter } : undefined;
 }
 
 /** Compiles an expression over parameters. Returns undefined if it has to run as a query. */
@@ -108,15 +131,25 @@ export function compileCodeExpression(
     run: compile(each.value),
   }));
   const [last, constants] = [compile(value.expression), [...literals.values()]];
+  const edit = editIn(value.expression, declared.length);
+  const operands = edit?.call.arguments.map(compile);
+  function finish(row: Value[], evaluation: CodeEvaluation): Value {
+    if (evaluation.edit === undefined) return last(row, evaluation.context);
+    const args: Value[] = [];
+    for (const operand of operands!) args.push(operand(row, evaluation.context));
+    const isNull = edit!.call.routine.isStrict && args.includes(null);
+    return isNull ? null : evaluation.edit(edit!.editor, args);
+  }
   function* stepwise(row: Value[], evaluation: CodeEvaluation): Task<Value> {
     for (const { run, through, register } of steps) {
       const own = yield* awaited(run(row, evaluation.context));
       row[register] =
         through === undefined || own === null ? own : yield* awaited(evaluation.call(through, own));
     }
-    return last(row, evaluation.context);
+    return finish(row, evaluation);
   }
   return {
+    editedParameter: edit?.parameter,
     type: value.type,
     definitions: [...context.definitions],
     sessionCalls: context.sessionCalls,
@@ -126,9 +159,7 @@ export function compileCodeExpression(
       const row = hasParameterArray ? [params] : params.slice();
       row.push(clock);
       for (const each of constants) row.push(each);
-      return steps.length === 0
-        ? last(row, evaluation.context)
-        : perform(stepwise(row, evaluation));
+      return steps.length === 0 ? finish(row, evaluation) : perform(stepwise(row, evaluation));
     },
   };
 }

@@ -3,8 +3,6 @@ import type { Uuid } from '@themisdb/protocol';
 import {
   type EdgeLists,
   type EdgeRequest,
-  type IndexSearch,
-  type InMemoryIndex,
   type SearchHit,
   type MeasureScope,
   type SearchRequest,
@@ -12,15 +10,21 @@ import {
   type ShardSnapshot,
   ProjectedRecord,
   type RecordHit,
-  scoreOf,
 } from '@themisdb/storage';
 import { determinesPrefix, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import { CommittedRecord, onShard, virtualShard, type KeySpace } from '@themisdb/storage/format';
-import { hitOrder, mergeEdges, noSlots, type EntityChange } from '@themisdb/storage/indexes';
+import { hitOrder, mergeEdges, noSlots } from '@themisdb/storage/indexes';
 import { readsDifferently, type IndexKinds } from '@themisdb/storage/catalog';
 import { ringTokenOf, tokenOf, prefixOfId, ringRangesOfPrefixes } from '@themisdb/sharding';
 
 import type { DistributedView } from './distributed-view.ts';
+import {
+  ownHits,
+  ownMeasures,
+  type OwnWrites,
+  type RankedHit,
+  type SearchedIndex,
+} from './own-records.ts';
 import { coverCollection } from './scans.ts';
 import type { ShardStates } from './shard-states.ts';
 
@@ -35,11 +39,7 @@ export interface DistributedReaderDeps {
  */
 export class DistributedReader {
   readonly #deps: DistributedReaderDeps;
-  /**
-   * An empty instance of each index. It computes scores and distances for entities that the transaction has
-   * changed, which the real indexes do not reflect yet.
-   */
-  readonly #empty = new WeakMap<IndexInfo, InMemoryIndex>();
+  readonly #searched = new WeakMap<IndexInfo, SearchedIndex>();
 
   constructor(parts: DistributedReaderDeps) {
     this.#deps = parts;
@@ -49,15 +49,15 @@ export class DistributedReader {
     view: DistributedView,
     index: IndexInfo,
     given: SearchRequest,
-    changes: readonly EntityChange[],
+    own: OwnWrites | undefined,
   ): AsyncGenerator<readonly SearchHit[], void> {
     const { query, among, ringRanges = view.ringOf(index.collectionId) } = given;
     const snapshot = await coverCollection(view, index.collectionId, ringRanges);
     const collection = view.catalog.byId(index.collectionId)!;
-    const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
-    const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
     const { where, filters, projection } = given;
-    const wanted = given.wanted && given.wanted + changed.length;
+    const wanted =
+      given.wanted &&
+      given.wanted + Math.min(own?.replaced.slots.end ?? 0, among?.size ?? Infinity);
     const request = {
       query,
       among,
@@ -65,24 +65,25 @@ export class DistributedReader {
       ...(!isAltered(view, collection) && { where, filters, projection }),
     };
     // Prepare the search even if there are no changes, because doing so validates the request.
-    const search = this.#emptyOf(index).search(request, noSlots);
+    const searched = this.#searchedOf(index);
+    const search = searched.empty.search(request, noSlots);
     const bestFirst: (a: RankedHit, b: RankedHit) => number =
       search.isScattered === true ? () => 0 : hitOrder(this.#deps, collection);
-    const own = (yield* scored(search, changed)).sort(bestFirst);
     const holders = view.holdersOf(snapshot.map, collection.id, ringRanges);
     const found = this.#requests(snapshot, collection, holders, request).map(([state, part]) =>
       state.search(index.id, part),
     );
     const ranked = (hits: readonly RecordHit[]): RankedHit[] =>
-      rankedHits(hits, collection, given).filter(({ uuid }) => !isChanged.has(uuid));
+      rankedHits(hits, collection, given).filter(({ uuid }) => own?.includes(uuid) !== true);
     try {
-      if (found.length === 1 && own.length === 0)
+      if (found.length === 1 && own === undefined)
         for await (const hits of found[0]!) yield ranked(hits);
-      else
-        yield* mergeSorted(
-          [asOneList(own), ...found.map((each) => mapped(each, ranked))],
-          bestFirst,
-        );
+      else {
+        const written = own
+          ? [ownHits(searched, own.written, { query, wanted }, search, bestFirst)]
+          : [];
+        yield* mergeSorted([...written, ...found.map((each) => mapped(each, ranked))], bestFirst);
+      }
     } catch (error) {
       await view.recover(error);
       throw error;
@@ -93,15 +94,15 @@ export class DistributedReader {
     view: DistributedView,
     index: IndexInfo,
     query: Value,
-    changes: readonly EntityChange[],
+    own: OwnWrites | undefined,
     { among, filter }: MeasureScope = {},
-  ): AsyncGenerator<void, readonly number[], void> {
+  ): AsyncGenerator<unknown, readonly number[], void> {
     const snapshot = await coverCollection(view, index.collectionId);
     const totals: number[] = [];
     const add = (numbers: readonly number[], sign: number): void =>
       numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + sign * each));
     const collection = view.catalog.byId(index.collectionId)!;
-    if (filter !== undefined && (changes.length > 0 || isAltered(view, collection)))
+    if (filter !== undefined && (own !== undefined || isAltered(view, collection)))
       return undecided;
     const holders = view.holdersOf(snapshot.map, collection.id);
     let open = this.#requests(snapshot, collection, holders, { query, among }).map(
@@ -117,12 +118,10 @@ export class DistributedReader {
     } finally {
       if (open.length > 0) await Promise.all(open.map((each) => each.return([])));
     }
-    const one = this.#emptyOf(index);
-    for (const { uuid, committed, after } of changes) {
-      if (among?.has(uuid) === false) continue;
-      if (committed !== undefined) add(one.measureOf!(query, committed), -1);
-      if (after !== undefined) add(one.measureOf!(query, after), 1);
-    }
+    if (own === undefined) return totals;
+    const searched = this.#searchedOf(index);
+    for (const part of yield* ownMeasures(searched, own.replaced, query)) add(part, -1);
+    for (const part of yield* ownMeasures(searched, own.written, query)) add(part, 1);
     return totals;
   }
 
@@ -166,41 +165,20 @@ export class DistributedReader {
     return [...byShard].map(([shard, among]) => [snapshot.at(shard), { ...request, among }]);
   }
 
-  #emptyOf(index: IndexInfo): InMemoryIndex {
-    let empty = this.#empty.get(index);
-    if (empty === undefined)
-      this.#empty.set(index, (empty = this.#deps.indexKinds.of(index).segments!.create(index)));
-    return empty;
+  #searchedOf(index: IndexInfo): SearchedIndex {
+    let searched = this.#searched.get(index);
+    if (searched === undefined) {
+      const segments = this.#deps.indexKinds.of(index).segments!;
+      searched = { index, empty: segments.create(index), create: () => segments.create(index) };
+      this.#searched.set(index, searched);
+    }
+    return searched;
   }
-}
-
-/** Yields an empty batch where the caller may pause. */
-function* scored(
-  search: IndexSearch,
-  changes: readonly EntityChange[],
-): Generator<readonly SearchHit[], RankedHit[]> {
-  const hits: RankedHit[] = [];
-  for (const { uuid, after: record } of changes) {
-    if (record === undefined) continue;
-    const scoring = scoreOf(search, record);
-    let next = scoring.next();
-    for (; next.done !== true; next = scoring.next()) yield [];
-    if (next.value !== undefined) hits.push({ uuid, score: next.value, record });
-  }
-  return hits;
 }
 
 /** Whether this transaction has changed columns, which the shards then cannot filter by or return. */
 function isAltered(view: DistributedView, { id, layout }: CollectionInfo): boolean {
   return readsDifferently(view.committedCatalog.byId(id)?.layout, layout);
-}
-
-interface RankedHit extends SearchHit {
-  readonly uuid: Uuid;
-}
-
-async function* asOneList<T>(all: readonly T[]): AsyncGenerator<readonly T[], void> {
-  yield await Promise.resolve(all);
 }
 
 async function* mapped<From, To>(

@@ -1,7 +1,6 @@
-import { uuidFromBytes } from '@themisdb/protocol';
+import type { Uuid } from '@themisdb/protocol';
 import type { Value } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
-import type { EntityChange } from '@themisdb/storage/indexes';
 import {
   type LocalIndex,
   type MeasureScope,
@@ -9,7 +8,10 @@ import {
   type SearchRequest,
   keyText,
 } from '@themisdb/storage';
-import { rangeOf, space } from '@themisdb/storage/format';
+import { rangeOf, space, type KeyText } from '@themisdb/storage/format';
+import type { OwnWrites } from '../read/own-records.ts';
+import type { StagedLayer } from './bulk/staged-layer.ts';
+import { WrittenVersions, type StagedRow } from './written-versions.ts';
 import { mustBeUsable } from './reader.ts';
 import type { TransactionState } from './state.ts';
 import { getNewest, scanStaged } from './bulk/staged-reads.ts';
@@ -26,7 +28,7 @@ export async function* searchIndex(
   request: SearchRequest,
   visible?: VisibleWrites,
 ): AsyncIterableIterator<readonly SearchHit[]> {
-  const own = await ownWrites(state, collection, visible);
+  const own = await ownWrites(state, collection, visible, request.among);
   const index = mustBeUsable(state, given);
   const { indexReader } = state.deps;
   for await (const hits of indexReader.search(state.reads.view, index, request, own)) {
@@ -44,7 +46,7 @@ export async function* measureIndex(
   visible?: VisibleWrites,
   scope?: MeasureScope,
 ): AsyncGenerator<void, readonly number[], void> {
-  const own = await ownWrites(state, collection, visible);
+  const own = await ownWrites(state, collection, visible, scope?.among);
   const index = mustBeUsable(state, given);
   const measuring = state.deps.indexReader.measure(state.reads.view, index, query, own, scope);
   let next = await measuring.next();
@@ -65,49 +67,87 @@ export function tryLocalIndex(
   const { id } = collection;
   const { view } = state.reads;
   const isChanged =
-    bufferedWrites(state, collection, visible).length > 0 ||
-    (visible ?? state).layers.some(({ collectionId }) => collectionId === id) ||
+    readsOwnWrites(state, collection, visible) ||
     view.catalog.byId(id) !== view.committedCatalog.byId(id);
   if (isChanged) return undefined;
   view.use(id);
   return view.onlyShardOf(given.collectionId)?.tryLocalIndex?.(mustBeUsable(state, given).id);
 }
 
-/** Marks the whole collection as read, and returns the writes to it that are in the buffer. */
-function bufferedWrites(
+/** Marks the whole collection as read, and returns whether the transaction may have written to it. */
+function readsOwnWrites(
   state: TransactionState,
   collection: CollectionInfo,
   visible?: VisibleWrites,
-): readonly EntityChange[] {
+): boolean {
   state.mustBeOpen();
-  if (!state.hasWrites && state.reads.validated === undefined) return [];
-  const range = recordsOf(state, collection);
-  const whole = { gte: keyText(range.gte), lt: keyText(range.lt) };
+  if (!state.hasWrites && state.reads.validated === undefined) return false;
+  const whole = textsOf(state, collection);
   state.reads.validated?.addRange(whole);
-  return (visible ?? state.writes.buffer).records.slice(whole.gte, whole.lt).map((pending) => ({
-    uuid: pending.parts.uuid,
-    committed: pending.committed,
-    after: pending.afterIn(collection),
-  }));
+  return (
+    state.writes.versionsOf(collection.id) !== undefined ||
+    layersOf(state, collection, visible).length > 0 ||
+    (visible ?? state.writes.buffer).records.slice(whole.gte, whole.lt).length > 0
+  );
 }
 
 function recordsOf(state: TransactionState, { id }: CollectionInfo): ReturnType<typeof rangeOf> {
   return rangeOf(state.deps.keys.owned(space.record, id));
 }
 
+function textsOf(
+  state: TransactionState,
+  collection: CollectionInfo,
+): { gte: KeyText; lt: KeyText } {
+  const { gte, lt } = recordsOf(state, collection);
+  return { gte: keyText(gte), lt: keyText(lt) };
+}
+
+function layersOf(
+  state: TransactionState,
+  { id }: CollectionInfo,
+  visible?: VisibleWrites,
+): readonly StagedLayer[] {
+  return (visible ?? state).layers.filter(({ collectionId }) => collectionId === id);
+}
+
 /** Marks the whole collection as read, and returns the transaction's writes to it. */
 async function ownWrites(
   state: TransactionState,
   collection: CollectionInfo,
-  visible?: VisibleWrites,
-): Promise<readonly EntityChange[]> {
-  const buffered = bufferedWrites(state, collection, visible);
-  const layers = (visible ?? state).layers.filter(
-    ({ collectionId }) => collectionId === collection.id,
-  );
-  if (layers.length === 0) return buffered;
-  // The indexes know staged rows only after the commit.
-  const changes = new Map<string, EntityChange>();
+  visible: VisibleWrites | undefined,
+  among: ReadonlySet<Uuid> | undefined,
+): Promise<OwnWrites | undefined> {
+  if (!readsOwnWrites(state, collection, visible)) return undefined;
+  const layers = layersOf(state, collection, visible);
+  let versions = state.writes.versionsOf(collection.id);
+  if (versions?.layers !== layers.length || versions.collection.layout !== collection.layout) {
+    versions = new WrittenVersions(
+      collection,
+      layers.length,
+      stagedRows(state, collection, layers),
+    );
+    const { gte, lt } = textsOf(state, collection);
+    for (const each of state.writes.buffer.records.slice(gte, lt)) versions.change(each.text, each);
+    for (const { records } of state.statements.snapshots)
+      for (const each of records.slice(gte, lt)) versions.addOlder(each);
+    state.writes.keepVersions(versions);
+  }
+  try {
+    return await versions.seenBy(visible, among, (uuid) => state.placeOf(collection, uuid).text);
+  } catch (error) {
+    state.writes.forgetVersions();
+    throw error;
+  }
+}
+
+/** The indexes know staged rows only after the commit. */
+async function stagedRows(
+  state: TransactionState,
+  collection: CollectionInfo,
+  layers: readonly StagedLayer[],
+): Promise<ReadonlyMap<KeyText, StagedRow>> {
+  const rows = new Map<KeyText, StagedRow>();
   let bytes = 0;
   for (const layer of layers)
     for (const area of layer.areas)
@@ -121,12 +161,9 @@ async function ownWrites(
           const [committed, after] = [stored[i], value].map(
             (each) => each && state.recordOf(collection, key, each),
           );
-          const uuid = uuidFromBytes(key, key.length - 16);
-          changes.set(uuid, { uuid, committed, after });
+          rows.set(keyText(key), { committed, after });
           state.mustFit((bytes += (value?.length ?? 0) + 300), 0);
         }
       }
-  for (const change of buffered)
-    changes.set(change.uuid, { ...(changes.get(change.uuid) ?? change), after: change.after });
-  return [...changes.values()];
+  return rows;
 }

@@ -11,6 +11,7 @@ import type { StagedLayer } from './bulk/staged-layer.ts';
 import type { TableLocks } from './locks/table-locks.ts';
 import type { ReadState } from './read-state.ts';
 import type { StatementState } from './statement-state.ts';
+import type { WrittenVersions } from './written-versions.ts';
 import {
   DeferredConstraints,
   type ConstraintHost,
@@ -55,6 +56,8 @@ export class WriteState {
   #idempotencyRecords: Map<string, IdempotencyRecord> | undefined;
   #unusedKeys: Set<string> | undefined;
   #newestMark: WritesMark | undefined;
+  /** For each collection that has been searched since the layers last changed. */
+  #versions: Map<number, WrittenVersions> | undefined;
 
   constructor(owner: Owner) {
     this.#owner = owner;
@@ -78,6 +81,29 @@ export class WriteState {
   noteStaged(writes: number): void {
     this.#count += writes;
     this.#stagedCount += writes;
+    this.forgetVersions();
+  }
+
+  versionsOf(collectionId: number): WrittenVersions | undefined {
+    // A bulk insert reports no rows.
+    if (this.buffer.bulk !== undefined) this.forgetVersions();
+    return this.#versions?.get(collectionId);
+  }
+
+  /** Tells `versions` of all later changes to the buffer. */
+  keepVersions(versions: WrittenVersions): void {
+    const { records } = this.buffer;
+    const all = (this.#versions ??= new Map());
+    all.set(versions.collection.id, versions);
+    records.onChange = ({ text, parts: { collection } }, current) => {
+      const changed = all.get(collection.id);
+      if (changed?.isBloated(records.size) === true) all.delete(collection.id);
+      else changed?.change(text, current);
+    };
+  }
+
+  forgetVersions(): void {
+    if (this.#versions !== undefined) this.#versions = this.buffer.records.onChange = undefined;
   }
 
   get hasRows(): boolean {
@@ -147,6 +173,7 @@ export class WriteState {
       throw error;
     }
     (this.#layers ??= []).push(layer);
+    this.forgetVersions();
     if (!layer.isEmpty) reads.fetched?.forgetCache();
   }
 
@@ -168,6 +195,7 @@ export class WriteState {
     const { buffer } = this;
     const { statements, reads, heldTables } = this.#owner;
     const mark = this.#newestMark?.buffer;
+    this.forgetVersions();
     for (const snapshot of statements.snapshots) snapshot.keep(records, entries, layer);
     buffer.records.evict(records, mark?.records);
     buffer.entries.evict(entries, mark?.entries);
@@ -244,6 +272,7 @@ export class WriteState {
   #closeLayers(kept: number): void {
     if (this.layers.length <= kept) return;
     for (const layer of this.#layers!.splice(kept)) layer.close();
+    this.forgetVersions();
     this.#owner.reads.fetched?.forgetCache();
   }
 }

@@ -25,6 +25,7 @@ import { VariableDrafts } from './variable-drafts.ts';
 
 type ModifiedType = sqlTree.ModifiedType;
 
+const pieceBytes = 64;
 const openType = plain(types.record);
 
 /** The variables of one call of a PL/pgSQL function. */
@@ -202,6 +203,12 @@ export class Frame implements Slots {
     if (drafts !== undefined && drafts.addedBytes < measured / 2)
       return measured + drafts.addedBytes;
     if (drafts !== undefined) drafts.addedBytes = 0;
+    // V8 joins the pieces of an appended text only when somebody reads it, as measuring does.
+    const old = this.values[slot];
+    if (typeof value === 'string' && typeof old === 'string' && value.length >= old.length) {
+      const bytes = (this.#bytes[slot] ?? 0) + pieceBytes + 2 * (value.length - old.length);
+      if (bytes < 1.5 * measured) return bytes;
+    }
     return (this.#measuredBytes[slot] = this.execution.sizeOf(value));
   }
 }

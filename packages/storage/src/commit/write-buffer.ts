@@ -339,6 +339,8 @@ const isClaim = (entry: PendingEntry): boolean => entry.isClaim;
  * sorted map for range reads.
  */
 export class PendingMap<T extends Pending> {
+  /** Is told of each write and each undone write, with what its key now has. It is not told of evictions. */
+  onChange: ((item: T, current: T | undefined) => void) | undefined;
   readonly #commands: Commands;
   /** Items that are in neither map yet. Their keys are known to be distinct from all others. */
   #fresh: T[] = [];
@@ -374,6 +376,7 @@ export class PendingMap<T extends Pending> {
     item.command = this.#commands.numberWrite();
     if (this.#commands.snapshots.length > 0) this.#link(item, this.#byText.get(item.text));
     this.#put(item);
+    this.onChange?.(item, item);
   }
 
   /** Keeps those of the replaced versions that an open snapshot sees. */
@@ -394,6 +397,7 @@ export class PendingMap<T extends Pending> {
     if (this.#marks > 0) return this.set(item);
     item.command = this.#commands.numberWrite();
     this.#fresh = appended(this.#fresh, item);
+    this.onChange?.(item, item);
   }
 
   forEach(visit: (item: T) => void): void {
@@ -469,6 +473,8 @@ export class PendingMap<T extends Pending> {
   rollbackTo(mark: number): void {
     while (this.#undo.length > mark) {
       const { text, previous } = this.#undo.pop()!;
+      const undone = this.onChange && (this.#byText.get(text) ?? previous);
+      if (undone !== undefined) this.onChange!(undone, previous);
       if (previous === undefined) {
         this.#byText.delete(text);
         this.#sorted?.delete(text);

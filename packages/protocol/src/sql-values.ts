@@ -15,11 +15,14 @@ export function sqlParameters(values: readonly unknown[]): { params: unknown[]; 
     throw themisError('INVALID_FIELD', {
       message: 'the values of $1, $2 and so on must be an array',
     });
-  const plain = plainParameters(values);
-  return {
-    params: plain.map((value) => parameterOf(value, 0)),
-    types: plain.map((value) => (isBytes(value) ? 'binary' : 'unknown')),
-  };
+  const params = plainParameters(values);
+  const types = Array<string>(params.length).fill('unknown');
+  for (let i = 0; i < params.length; i++) {
+    const value = params[i];
+    if (typeof value === 'object' && isBytes(value)) types[i] = 'binary';
+    if (typeof value !== 'string') params[i] = parameterOf(value, 0);
+  }
+  return { params, types };
 }
 
 function isBytes(value: unknown): value is Uint8Array | ArrayBuffer {
@@ -28,9 +31,15 @@ function isBytes(value: unknown): value is Uint8Array | ArrayBuffer {
 
 /** Replaces the objects that have the method `toPostgres`, which would not survive the way to another process. */
 export function plainParameters(values: readonly unknown[], depth = 0): unknown[] {
-  return Array.from(values, plainValueOf).map((value) =>
-    Array.isArray(value) && depth < dimensionsMax ? plainParameters(value, depth + 1) : value,
-  );
+  const plain = [...values];
+  for (let i = 0; i < plain.length; i++) {
+    const given = plain[i];
+    const value =
+      typeof given === 'object' || typeof given === 'function' ? plainValueOf(given) : given;
+    plain[i] =
+      Array.isArray(value) && depth < dimensionsMax ? plainParameters(value, depth + 1) : value;
+  }
+  return plain;
 }
 
 /** The classes of libraries for node-postgres spell their values by the method `toPostgres`, which can convert their parts. */
@@ -57,8 +66,14 @@ function parameterOf(value: unknown, depth: number): unknown {
 
 /** Converts the values of `bytea` columns to bytes, so that they mean the same when they are sent back. */
 export function withBytes(response: SqlResponse): SqlResponse {
-  const hasBytes = response.columns.map(({ type }) => type === 'bytea' || type === 'bytea[]');
-  if (!hasBytes.includes(true)) return response;
+  return response.columns.some(holdsBytes) ? withDecodedBytes(response) : response;
+}
+
+const holdsBytes = ({ type }: SqlResponse['columns'][number]): boolean =>
+  type === 'bytea' || type === 'bytea[]';
+
+function withDecodedBytes(response: SqlResponse): SqlResponse {
+  const hasBytes = response.columns.map(holdsBytes);
   const bytesOf = (value: unknown): unknown =>
     Array.isArray(value)
       ? value.map(bytesOf)

@@ -216,14 +216,13 @@ export function isCostly(value: Value): boolean {
 /** Limits a conversion of arrays, records or documents that is not a routine, as a call is limited. */
 export function withinBudget(
   type: SqlType,
-  convert: (value: Value) => Value,
-  context: SqlContext,
-): (value: Value) => Value {
+  convert: (value: Value, context: SqlContext) => Value,
+): (value: Value, context: SqlContext) => Value {
   if ((type.element ?? type.fields) === undefined && type.name !== 'jsonb') return convert;
   const measure = measureOf(type);
-  return (value) => {
+  return (value, context) => {
     mustFitBudget(measure?.(value, callUnitsMax) ?? 0, context);
-    return convert(value);
+    return convert(value, context);
   };
 }
 

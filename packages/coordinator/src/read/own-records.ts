@@ -1,12 +1,11 @@
 // Searches the uncommitted records of a transaction, which the indexes of the shards do not have yet.
-import type { Value } from '@themisdb/base';
+import type { Reads, Value } from '@themisdb/base';
 import type { IndexInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
 import {
   scoreOf,
   type IndexSearch,
   type InMemoryIndex,
-  type Reads,
   type SearchHit,
   type SearchRequest,
   type SlotHit,

@@ -147,6 +147,41 @@ export function readRecords(
   readSet?: ReadSet,
   mayStop: boolean = false,
 ): Awaitable<(AnyRecord | undefined)[]> {
+  const { validated, fetched } = state.reads;
+  const isTracked =
+    !state.readOnly || state.hasWrites || (readSet ?? validated ?? fetched) !== undefined;
+  return isTracked
+    ? readTracked(state, collection, names, visible, readSet, mayStop)
+    : readStored(state, collection, names, visible, mayStop);
+}
+
+/** For a transaction that neither notes nor keeps what it reads, and so needs only the keys. */
+function readStored(
+  state: TransactionState,
+  collection: CollectionInfo,
+  names: readonly (Uuid | IndexEntry)[],
+  visible: VisibleWrites | undefined,
+  mayStop: boolean,
+): Awaitable<(AnyRecord | undefined)[]> {
+  if (names.length === 0) return [];
+  const keys = names.map((name) =>
+    name instanceof StoredEntry
+      ? state.deps.keys.recordOfEntry(collection.id, name.key)
+      : placeOf(state, collection, name).key,
+  );
+  return andThen(state.readKeys(keys, state.stored(visible), mayStop), (found) =>
+    found.map((envelope, i) => envelope && state.recordOf(collection, keys[i]!, envelope)),
+  );
+}
+
+function readTracked(
+  state: TransactionState,
+  collection: CollectionInfo,
+  names: readonly (Uuid | IndexEntry)[],
+  visible: VisibleWrites | undefined,
+  readSet: ReadSet | undefined,
+  mayStop: boolean,
+): Awaitable<(AnyRecord | undefined)[]> {
   const out: (AnyRecord | undefined)[] = new Array<AnyRecord | undefined>(names.length).fill(
     undefined,
   );

@@ -240,7 +240,9 @@ async function startSql(
 
 function parametersOf(given: readonly unknown[]): { params: Value[]; types: string[] } {
   const { params, types } = sqlParameters(given);
-  return { params: params.map((value, i) => toValue(value, `$${i + 1}`)), types };
+  const valueOf = (value: unknown, i: number): Value =>
+    typeof value === 'number' ? toValue(value) : toValue(value, `$${i + 1}`);
+  return { params: params.map(valueOf), types };
 }
 
 function textOf(

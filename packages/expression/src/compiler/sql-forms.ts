@@ -36,8 +36,8 @@ type List = readonly Value[];
 function connective(decisive: boolean): CompileForm {
   return (operands) => (row, context) => {
     let result: boolean | null = !decisive;
-    for (const operand of operands) {
-      const value = operand(row, context);
+    for (let i = 0; i < operands.length; i++) {
+      const value = operands[i]!(row, context);
       if (value === decisive) return decisive;
       if (value === null) result = null;
     }
@@ -201,8 +201,8 @@ export const sqlForms: Readonly<Record<FormName, CompileForm>> = {
   '>=': comparison((a, b, context) => compare(a, b, context) >= 0),
   distinct: eager(([a, b], context) => !equal(a!, b!, context)),
   coalesce: (operands) => (row, context) => {
-    for (const operand of operands) {
-      const value = operand(row, context);
+    for (let i = 0; i < operands.length; i++) {
+      const value = operands[i]!(row, context);
       if (value !== null) return value;
     }
     return null;

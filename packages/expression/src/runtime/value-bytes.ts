@@ -53,7 +53,8 @@ function containerBytes(value: readonly Value[] | ValueObject, sortsNames: boole
   if (isArray(value)) {
     for (let i = 0; i < value.length; i++) {
       const item = value[i]!;
-      if (typeof item !== 'number') bytes += bytesOf(item, sortsNames);
+      if (typeof item === 'string') bytes += textBytes(item);
+      else if (typeof item !== 'number') bytes += bytesOf(item, sortsNames);
       else if ((item | 0) !== item) bytes += boxedNumber;
     }
     bytes += arrayHeader + value.length * pointer;

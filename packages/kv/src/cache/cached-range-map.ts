@@ -95,7 +95,8 @@ export class CachedRangeMap {
   }
 
   dropKey(key: Uint8Array): void {
-    for (const { gte, lt } of this.#uncached) {
+    for (let i = 0; i < this.#uncached.length; i++) {
+      const { gte, lt } = this.#uncached[i]!;
       const isBelowEnd = lt === undefined || compareBytes(key, lt) < 0;
       if (isBelowEnd && (gte === undefined || compareBytes(key, gte) >= 0)) return;
     }

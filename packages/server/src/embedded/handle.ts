@@ -18,6 +18,7 @@ import {
   statementOfOrm,
   themisError,
   type OrmQuery,
+  type SqlResponse,
 } from '@themisdb/protocol';
 import {
   collectionMethods,
@@ -87,7 +88,9 @@ function inNamespace(namespace: string, opening: Opening): EmbeddedDatabase {
 
   const apiOf = (operations: Operations) => {
     const call = (request: Call): Promise<never> =>
-      run(async () => operations.call(withPlainParameters(request))).then(copyOf) as Promise<never>;
+      run(() => callWithPlainParameters(operations, request)).then(
+        request.method === 'sql' ? ownSqlResult : copyOf,
+      ) as Promise<never>;
     const methods = <Name extends Call['method']>(
       names: Readonly<Record<Name, unknown>>,
       collection?: string,
@@ -168,8 +171,15 @@ const entityMethods = {
   count: true,
 } as const;
 
-function withPlainParameters(request: Call): Call {
-  return request.method === 'sql' ? { ...request, args: request.args.map(plainIfList) } : request;
+function callWithPlainParameters(operations: Operations, request: Call): Promise<unknown> {
+  try {
+    const { method, args } = request;
+    return operations.call(
+      method === 'sql' ? { ...request, args: args.map(plainIfList) } : request,
+    );
+  } catch (error) {
+    return Promise.reject(error as Error);
+  }
 }
 
 /** The parameters of SQL are a list. The engine refuses whatever else a caller has given. */
@@ -239,10 +249,20 @@ function copyOf<Result>(result: Result): Result {
   if (Array.isArray(result)) return result.map(copyOf) as Result;
   if (result instanceof Uint8Array) return new Uint8Array(result) as Result;
   if (!isPlain(result)) return result;
-  const copy = { ...result } as Record<string, unknown>;
-  for (const name of Object.keys(copy)) {
-    const member = copy[name];
-    if (typeof member === 'object') copy[name] = copyOf(member);
+  return withOwnMembers({ ...result } as Record<string, unknown>) as Result;
+}
+
+function withOwnMembers(object: Record<string, unknown>): object {
+  for (const name in object) {
+    const member = object[name];
+    if (typeof member === 'object' && Object.hasOwn(object, name)) object[name] = copyOf(member);
   }
-  return copy as Result;
+  return object;
+}
+
+/** The objects of the response and of its rows have been made for this caller, unlike the values in them. */
+function ownSqlResult(result: unknown): unknown {
+  const { columns, notices, rows } = result as SqlResponse<Record<string, unknown>>;
+  for (const row of rows) withOwnMembers(row);
+  return Object.assign(result as object, { columns: copyOf(columns), notices: copyOf(notices) });
 }

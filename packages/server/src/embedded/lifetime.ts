@@ -71,13 +71,22 @@ export class Lifetime {
 
   during<Result>(work: Promise<Result>): Promise<Result> {
     this.hold();
-    return work
-      .catch((error: unknown) => {
-        this.onError(error);
-        throw error;
-      })
-      .finally(this.release);
+    return work.then(this.#succeeded, this.#failed);
   }
+
+  readonly #succeeded = <Result>(result: Result): Result => {
+    this.release();
+    return result;
+  };
+
+  readonly #failed = (error: unknown): never => {
+    try {
+      this.onError(error);
+      throw error;
+    } finally {
+      this.release();
+    }
+  };
 
   stepsOf<Steps extends AsyncIterator<unknown>>(iterator: Steps): Steps {
     const next = iterator.next.bind(iterator);

@@ -40,11 +40,11 @@ export function guardRepetition(backend: Backend, work: Work): Work {
 export function outsideOperations(backend: Backend, namespace: string): Operations {
   const operations = backend.operations(namespace);
   return {
-    async call(call) {
-      if (!isRepeated(backend) || onlyReads(call)) return await operations.call(call);
-      if (call.method !== 'sql') throw wouldRepeat(call.method);
+    call(call) {
+      if (!isRepeated(backend) || onlyReads(call)) return operations.call(call);
+      if (call.method !== 'sql') return Promise.reject(wouldRepeat(call.method));
       // Only running a statement shows whether it writes.
-      return await backend
+      return backend
         .transaction(namespace, (inside) => inside.call(call), { readOnly: true })
         .catch((error: unknown) => {
           const sqlstate = isThemisError(error) ? error.details['sqlstate'] : undefined;

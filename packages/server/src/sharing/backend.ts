@@ -131,8 +131,10 @@ export function localBackend(
   const namespaces = new Map<string, Database>();
   const inNamespace = (name: string): Database =>
     namespaces.get(name) ?? namespaces.set(name, database.inNamespace(name)).get(name)!;
+  const operations = new Map<string, Operations>();
   return {
-    operations: (namespace) => operationsOf(inNamespace(namespace)),
+    operations: (name) =>
+      operations.get(name) ?? operations.set(name, operationsOf(inNamespace(name))).get(name)!,
     transaction: (namespace, work, options) =>
       inNamespace(namespace).transaction((inside) => work(operationsOf(inside)), options),
     live: (namespace, ...args) => inNamespace(namespace).live(...args),

@@ -97,6 +97,14 @@ export function isImmediate(
 
 /** Returns undefined unless the statement is a schema change that is supported. */
 export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
+  const isQuery =
+    'SelectStmt' in tree
+      ? tree.SelectStmt.intoClause === undefined
+      : 'InsertStmt' in tree || 'UpdateStmt' in tree || 'DeleteStmt' in tree;
+  return isQuery ? undefined : findSchemaChange(tree);
+}
+
+function findSchemaChange(tree: pg.Node): SchemaChange | undefined {
   const access = publicationChangeOf(tree) ?? subscriptionChangeOf(tree) ?? accessChangeOf(tree);
   if (access !== undefined) return access;
   const code = codeChangeOf(tree);

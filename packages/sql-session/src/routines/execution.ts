@@ -3,6 +3,7 @@ import {
   andFinally,
   andThen,
   awaited,
+  noItems,
   perform,
   type Awaitable,
   type Task,
@@ -42,6 +43,7 @@ import type { SettingValues } from '../settings/settings.ts';
 import {
   prepareStatement,
   settingsKey,
+  type CodeStatement,
   type PreparedStatement,
   type SqlRow,
   type StatementResult,
@@ -101,11 +103,15 @@ export interface ExecutionOptions extends Omit<CodeCaller, 'session'> {
 
 type SlotCollations = Pick<CodeVariables['names'][number], 'collation' | 'fieldCollations'>;
 
-interface Compiled {
-  readonly reads: CatalogReads;
-  readonly variant: string;
+/** What the variables of an expression or a statement were declared as. */
+interface SlotForms {
   readonly types: readonly ModifiedType[];
   readonly collations: readonly SlotCollations[];
+}
+
+interface Compiled extends SlotForms {
+  readonly reads: CatalogReads;
+  readonly variant: string;
   readonly target: AssignmentTarget | undefined;
   readonly expression: CodeExpression | undefined;
 }
@@ -246,8 +252,7 @@ export class RoutineExecution {
       if (
         form.variant === variant &&
         sameType(form.target, target) &&
-        form.types.every((type, i) => sameType(type, slots.types[sql.slots[i]!])) &&
-        form.collations.every((each, i) => hasCollations(slots, sql.slots[i]!, each))
+        fitsSlots(form, sql, slots)
       ) {
         if (form.reads.holdFor(whole)) return form.expression;
         forms.splice(forms.indexOf(form), 1);
@@ -408,7 +413,7 @@ export class RoutineExecution {
   *query(sql: Sql, slots: Slots, rowsMax: number = Infinity, into?: ValueList): Task<Rows> {
     const {
       session,
-      options: { tables = [], mayCommit = false },
+      options: { tables = noItems, mayCommit = false },
     } = this;
     const { tree, text } = sql.parsed;
     if ('TransactionStmt' in tree || 'CopyStmt' in tree || 'DiscardStmt' in tree)
@@ -417,18 +422,9 @@ export class RoutineExecution {
         `${text.trim().split(/\s/, 1)[0]!.toUpperCase()} is not allowed in a function`,
       );
     slots.drafts?.release(sql.slots);
-    const variables = {
-      ...variablesOf(sql, slots),
-      tables: tables.map(({ name }, i) => ({ name, parameter: sql.slots.length + i + 1 })),
-    };
-    const statement = { ...sql.parsed, variables };
-    const declared = [...sql.slots.map((slot) => slots.types[slot]!), ...tables].map(
-      ({ type }) => type,
-    );
-    const params = [
-      ...sql.slots.map((slot) => slots.values[slot]!),
-      ...tables.map(({ value }) => value),
-    ];
+    const { statement, declared } = declaredStatementOf(sql, slots, tables);
+    const params: Value[] = sql.slots.map((slot) => slots.values[slot]!);
+    for (const { value } of tables) params.push(value);
     try {
       const { running } = this.#state;
       const options = {
@@ -603,6 +599,45 @@ function hasCollations(slots: Slots, slot: number, wanted: SlotCollations): bool
   return fields.every(({ collation }, i) =>
     isSameCollation(collation, wanted.fieldCollations?.[i]),
   );
+}
+
+function fitsSlots({ types: all, collations }: SlotForms, sql: Sql, slots: Slots): boolean {
+  for (let i = 0; i < all.length; i++) {
+    const slot = sql.slots[i]!;
+    if (!sameType(all[i], slots.types[slot]) || !hasCollations(slots, slot, collations[i]!))
+      return false;
+  }
+  return true;
+}
+
+interface DeclaredStatement extends SlotForms {
+  readonly statement: CodeStatement;
+  readonly declared: readonly SqlType[];
+}
+
+/** The last form of each statement, which the rounds of a loop share. */
+const declaredStatements = new WeakMap<Sql, DeclaredStatement>();
+
+function declaredStatementOf(
+  sql: Sql,
+  slots: Slots,
+  tables: NonNullable<ExecutionOptions['tables']>,
+): DeclaredStatement {
+  const known = tables.length === 0 ? declaredStatements.get(sql) : undefined;
+  if (known !== undefined && fitsSlots(known, sql, slots)) return known;
+  const given = sql.slots.map((slot) => slots.types[slot]!);
+  const variables = {
+    ...variablesOf(sql, slots),
+    tables: tables.map(({ name }, i) => ({ name, parameter: sql.slots.length + i + 1 })),
+  };
+  const made = {
+    types: given,
+    collations: sql.slots.map((slot) => collationsAt(slots, slot)),
+    statement: { ...sql.parsed, variables },
+    declared: [...given, ...tables].map(({ type }) => type),
+  };
+  if (tables.length === 0) declaredStatements.set(sql, made);
+  return made;
 }
 
 function variablesOf(sql: Sql, slots: Slots): CodeVariables {

@@ -18,6 +18,7 @@ import { TransactionSession } from './transaction-session.ts';
 import { TransactionIds, type IdRegistry } from '../system-catalog/transaction-ids.ts';
 import type { Monitor } from '../system-catalog/monitor.ts';
 import { compileBody } from '../plpgsql/compile-body.ts';
+import { IdleSessions } from './idle-sessions.ts';
 import { CountersByDatabase } from '../system-catalog/database-counters.ts';
 
 /** The services that a server or an embedded database adds. */
@@ -48,6 +49,7 @@ export class SqlEngine implements SharedState {
   readonly database: OpenDatabase;
   readonly cache: StatementCache;
   readonly sessions: Set<SqlSession> = new Set();
+  readonly idleSessions: IdleSessions = new IdleSessions();
   readonly counters: CountersByDatabase = new CountersByDatabase();
   readonly notifications: Notifications;
   readonly host: SqlHost;

@@ -82,19 +82,20 @@ function typeNamed(name: string): SqlType | undefined {
   });
 }
 
-/** Yields the value of each parameter. Each conversion can take a call's whole budget. */
-export function* paramsOf(
+/** Returns the function that converts the parameter at a position. Each conversion can take a call's whole budget. */
+export function parameterReader(
   { parameterTypes }: PreparedStatement,
   { params = [], types: names, refusesClock }: Parameters,
   context: SqlContext,
-): Generator<Value, void> {
+): (position: number) => Value {
   if (params.length !== parameterTypes.length)
     throw sqlError(
       '42P02',
       `the statement has ${parameterTypes.length} parameters, but ${params.length} values were given`,
     );
   const reading = { isTyped: names !== undefined, context };
-  const valueOf = (type: SqlType, i: number): Value => {
+  return (i) => {
+    const type = parameterTypes[i]!;
     const value = params[i]!;
     if (value === null) return null;
     if (names?.[i] === 'binary') {
@@ -104,7 +105,6 @@ export function* paramsOf(
     const text = textOf(type, value, reading);
     return type.input(text, refusesClock === true ? withoutClock(context, value) : context);
   };
-  for (let i = 0; i < parameterTypes.length; i++) yield valueOf(parameterTypes[i]!, i);
 }
 
 interface Reading {
@@ -115,6 +115,7 @@ interface Reading {
 
 function textOf(type: SqlType, value: Value, reading: Reading): string {
   if (typeof value === 'string') return stringText(type, value, reading);
+  if (typeof value === 'number') return String(value);
   if (isArray(value)) return listText(type, value, reading);
   const digits = keptDigitsOf(value);
   if (digits !== undefined) return numberText(type, digits, reading.context);

@@ -1,5 +1,5 @@
 /** The SQL of the HTTP and embedded APIs: a session for each request, or for each transaction that a client has begun. */
-import { backOff, hasCode, isThemisError } from '@themisdb/base';
+import { andThen, backOff, hasCode, isThemisError } from '@themisdb/base';
 import {
   Collections,
   embeddedCaller,
@@ -46,26 +46,29 @@ const sessionCommands =
  * Runs a statement or a script in the caller's open transaction, or else in a new one. The response of a write is
  * stored under the caller's idempotency key.
  */
-export async function runJsonStatement(
+export function runJsonStatement(
   engine: SqlEngine,
   given: Session,
   request: SqlRequest,
 ): Promise<Written<SqlResponse>> {
-  try {
-    if (given.isInClientTransaction) return await inTransaction(engine, given, request);
-    if (given.joined !== undefined) return await inOperation(engine, given, request);
-    return await inOwnTransactions(engine, given, request);
-  } catch (error) {
-    const stored = storedResponseIn(error);
-    if (stored === undefined) throw withSqlFacts(error, request.text);
-    if (request.stream !== undefined)
-      throw themisError('IDEMPOTENCY_MISMATCH', {
-        message:
-          'this Idempotency-Key was used before with a request for JSON; accept application/json to get its response',
-        details: { header: 'Idempotency-Key' },
-      });
-    return replayed(parseJson(stored.text) as unknown as SqlResponse, stored.commit);
-  }
+  const run = given.isInClientTransaction
+    ? inTransaction
+    : given.joined === undefined
+      ? inOwnTransactions
+      : inOperation;
+  return run(engine, given, request).catch((error: unknown) => replayOrThrow(error, request));
+}
+
+function replayOrThrow(error: unknown, request: SqlRequest): Written<SqlResponse> {
+  const stored = storedResponseIn(error);
+  if (stored === undefined) throw withSqlFacts(error, request.text);
+  if (request.stream !== undefined)
+    throw themisError('IDEMPOTENCY_MISMATCH', {
+      message:
+        'this Idempotency-Key was used before with a request for JSON; accept application/json to get its response',
+      details: { header: 'Idempotency-Key' },
+    });
+  return replayed(parseJson(stored.text) as unknown as SqlResponse, stored.commit);
 }
 
 /** Like `Collections.alter`, but also for a table that SQL has defined. */
@@ -117,12 +120,12 @@ async function inTransaction(
 }
 
 /** Runs the query of a live subscription, in the transaction that watches its reads. */
-function inOperation(
+async function inOperation(
   engine: SqlEngine,
   given: Session,
   request: SqlRequest,
 ): Promise<Written<SqlResponse>> {
-  return given.read(async (transaction) => {
+  return await given.read(async (transaction) => {
     const own = new RequestSession(engine, given.caller, request, settingsOf(request));
     own.session.block.borrow(withoutAuthorization(transaction), { type: 'operation' });
     return uncommitted(await serve(own, given, request).finally(() => own.close()));
@@ -141,7 +144,7 @@ async function inOwnTransactions(
 ): Promise<Written<SqlResponse>> {
   for (let attempt = 1; ; attempt++) {
     const commits = new RequestCommits(given);
-    const own = new RequestSession(engine, given.caller, request, settingsOf(request), commits);
+    const own = RequestSession.acquire(engine, given.caller, request, commits);
     try {
       const value = await serve(own, given, request);
       const storing = commits.end(value);
@@ -154,7 +157,7 @@ async function inOwnTransactions(
       const mayRepeat = commits.hasTakenLocks && !hasLeftTraces;
       if (!mayRepeat || !isLostRace(error) || attempt === attemptsMax) throw error;
     } finally {
-      own.close();
+      own.release();
       commits.close();
       const releasing = own.session.awaitReleases();
       if (releasing !== undefined) await releasing;
@@ -174,18 +177,20 @@ function serve(
   { caller }: Session,
   request: SqlRequest,
 ): Promise<SqlResponse> {
-  return own.serve(caller, request, async () => {
-    const all = await statementsOf(own.session, request);
-    mustBeSelfContained(all);
-    return await runScript(own, all, request);
-  });
+  return own.serve(caller, request, () =>
+    andThen(statementsOf(own.session, request), (all) => {
+      mustBeSelfContained(all);
+      return runScript(own, all, request);
+    }),
+  );
 }
+
+const isForSession = ({ tree }: ParsedStatement): boolean =>
+  sessionCommands.test(Object.keys(tree)[0]!);
+const isSetting = ({ tree }: ParsedStatement): boolean => 'VariableSetStmt' in tree;
 
 /** Refuses a request whose author expects its session to last. */
 function mustBeSelfContained(all: readonly ParsedStatement[]): void {
-  const isForSession = ({ tree }: ParsedStatement): boolean =>
-    sessionCommands.test(Object.keys(tree)[0]!);
-  const isSetting = ({ tree }: ParsedStatement): boolean => 'VariableSetStmt' in tree;
   if (all.every(all.length === 1 ? isForSession : isSetting))
     throw unsupported(
       'a session command on its own',
@@ -199,11 +204,13 @@ function mustBeSelfContained(all: readonly ParsedStatement[]): void {
     });
 }
 
+const valueOf = ({ value }: Written<SqlResponse>): SqlResponse => value;
+
 /** Implements the SQL of the embedded API and of live queries. */
 export function embeddedSql(engine: SqlEngine): SqlRunner {
   return {
-    run: async (session, text, params, options) =>
-      (await runJsonStatement(engine, session, { text, params, ...options })).value,
+    run: (session, text, params, options) =>
+      runJsonStatement(engine, session, { text, params, ...options }).then(valueOf),
     alter: (session, name, change) => alterCollection(engine, session, name, change),
   };
 }

@@ -9,6 +9,7 @@ import {
 import { themisError, type SqlNotation, type SqlResponse } from '@themisdb/protocol';
 import { isRaised, type ParsedStatement, type SqlContext } from '@themisdb/sql';
 import type { Portal } from '../statement/portal.ts';
+import type { SessionSource } from './idle-sessions.ts';
 import type { RequestCommits } from './request-commits.ts';
 import type { SqlEngine } from './engine.ts';
 import type { SqlSessionOptions } from './session-options.ts';
@@ -52,18 +53,24 @@ export interface SqlRequest {
 /** The settings that a request names. */
 export function settingsOf(request: SqlRequest): [string, string][] {
   const { timeZone, searchPath, role } = request;
-  const settings = Object.entries(request.settings ?? {});
+  const settings = request.settings === undefined ? [] : Object.entries(request.settings);
   if (timeZone !== undefined) settings.push(['timezone', timeZone]);
   if (searchPath !== undefined) settings.push(['search_path', searchPath]);
   if (role !== undefined) settings.push(['role', role]);
   return settings;
 }
 
+const noRequest: SqlRequest = { text: '' };
+
 /** An SQL session without a connection. It takes its deadline and its audit trail from the request that it is serving. */
 export class RequestSession {
   readonly session: SqlSession;
   /** Set if the session commits its own transactions. */
-  readonly commits: RequestCommits | undefined;
+  commits: RequestCommits | undefined;
+  /** Set if the session may serve later requests. */
+  source: SessionSource | undefined;
+  /** Whether the request has succeeded, and was a single query that only reads. */
+  hasOnlyRead = false;
   /** The notices of the current request. */
   notices: SqlResponse['notices'][number][] = [];
   /** Whether a commit has announced its changes to the audit log, whose entries outlast a rollback. */
@@ -102,6 +109,43 @@ export class RequestSession {
           this.notices.push({ severity, sqlstate, message: restrictedWarning });
       },
     });
+  }
+
+  /** Returns a session for a request that commits its own transactions. End it with `release`. */
+  static acquire(
+    engine: SqlEngine,
+    owner: Owner,
+    request: SqlRequest,
+    commits: RequestCommits,
+  ): RequestSession {
+    const { store, privileges } = engine.database;
+    const settings = settingsOf(request);
+    if (request.temporarySchema !== undefined)
+      return new RequestSession(engine, owner, request, settings, commits);
+    const { namespace, principal } = owner;
+    const source = {
+      namespace,
+      principal,
+      settings,
+      catalog: store.catalog(),
+      roles: privileges.directory.roles(),
+    };
+    const idle = engine.idleSessions.take(source);
+    idle?.session.resume(commits, request.monitor);
+    const own = idle ?? new RequestSession(engine, owner, request, settings, commits);
+    own.commits = commits;
+    own.source ??= source;
+    return own;
+  }
+
+  /** Keeps the session for the next request with the same credential, if this one has left nothing behind. */
+  release(): void {
+    const isPlain = this.hasOnlyRead && !this.isAudited && this.notices.length === 0;
+    if (this.source === undefined || !isPlain || !this.session.trySuspend()) return this.close();
+    this.hasOnlyRead = false;
+    this.commits = undefined;
+    this.#request = noRequest;
+    this.session.engine.idleSessions.add(this);
   }
 
   /** Once the request has had effects, its reads must see them, and it must not be forwarded to another node. */

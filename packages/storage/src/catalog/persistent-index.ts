@@ -61,7 +61,8 @@ export function persistentIndexWith(compile: Compile): IndexKind {
       if (expanded >= 0) return (document) => expandedTuples(index, reads, expanded, document);
       const { sparse } = index;
       return (document) => {
-        const values = reads.map((read) => read(document));
+        const values = Array<ReturnType<Read>>(reads.length);
+        for (let i = 0; i < reads.length; i++) values[i] = reads[i]!(document);
         const isLeftOut = values.includes(undefined) || (sparse && values.includes(null));
         return isLeftOut ? none : [values as Tuple];
       };

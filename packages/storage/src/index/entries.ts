@@ -67,8 +67,19 @@ export class EntryEncoder {
 
   /** `owner` is the token and uuid from the record key. */
   entriesOf(document: Value, owner: Uint8Array): RawEntry[] {
+    const tuples = this.#tuplesOf(document);
+    return tuples.length === 1
+      ? [this.#entry(tuples[0]!, document, owner)]
+      : this.#distinctEntries(tuples, document, owner);
+  }
+
+  #distinctEntries(
+    tuples: readonly (readonly Value[])[],
+    document: Value,
+    owner: Uint8Array,
+  ): RawEntry[] {
     let bytes = 0;
-    const entries = this.#tuplesOf(document).map((values, i) => {
+    const entries = tuples.map((values, i) => {
       const entry = this.#entry(values, document, owner);
       bytes += entry.key.length + entry.value.length;
       if (i > 0 && (i >= entriesMax || bytes > entriesBytesMax)) throw tooManyEntries(this.index);
@@ -139,9 +150,14 @@ export class EntryEncoder {
   }
 
   #value(values: readonly Value[], document: Value): Uint8Array {
-    const { storedPaths } = this.index;
     const isExact = values.every(keptByKey);
-    if (isExact && storedPaths.length === 0) return noValue;
+    return isExact && this.index.storedPaths.length === 0
+      ? noValue
+      : this.#storedValue(values, document, isExact);
+  }
+
+  #storedValue(values: readonly Value[], document: Value, isExact: boolean): Uint8Array {
+    const { storedPaths } = this.index;
     const writer = new ByteWriter(64);
     writer.u8((storedPaths.length > 0 ? flag.stored : 0) | (isExact ? 0 : flag.exact));
     if (storedPaths.length > 0) {

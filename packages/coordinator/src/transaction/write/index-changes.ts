@@ -75,16 +75,17 @@ export function entryChanges(
 ): EntryChange[] {
   const changes: EntryChange[] = [];
   const { before, after } = documents;
+  let owner: Uint8Array | undefined;
   for (let i = 0; i < collection.indexes.length; i++) {
     const index = collection.indexes[i]!;
     const encoder = state.deps.encoderOf(index);
     if (after !== undefined) encoder.check?.(after);
     if (before !== undefined && after !== undefined && encoder.isUnaffected(before, after))
       continue;
-    const owner = recordKey.subarray(-ownerBytes);
+    owner ??= recordKey.subarray(-ownerBytes);
     const old = before === undefined ? none : encoder.entriesOf(before, owner);
     const now = after === undefined ? none : encoder.entriesOf(after, owner);
-    if (old.length === 0) for (const entry of now) add(encoder, entry, changes);
+    if (old.length === 0) for (let n = 0; n < now.length; n++) add(encoder, now[n]!, changes);
     else {
       // While duplicates can exist, another entity may have reserved the old value.
       const mayShare =
@@ -125,7 +126,13 @@ function add(encoder: EntryEncoder, entry: RawEntry, changes: EntryChange[]): vo
   changes.push({ index, key: entry.key, value: entry.value, replaces: false, needsOwner: false });
   const placed = encoder.placedOf(entry);
   if (placed !== undefined)
-    changes.push({ index, ...placed, replaces: false, needsOwner: index.unique });
+    changes.push({
+      index,
+      key: placed.key,
+      value: placed.value,
+      replaces: false,
+      needsOwner: index.unique,
+    });
 }
 
 function remove(

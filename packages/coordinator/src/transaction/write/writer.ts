@@ -238,6 +238,8 @@ export class TransactionWriter {
       if (!isEncoded(change)) results.push(change);
       else if (rules?.afterWrite === undefined)
         results.push(attempt(() => this.#buffer(change, stored)));
+      else if (state.statements.writing?.isQueueing === true)
+        results.push(attempt(() => this.#queueChecks(change, this.#buffer(change, stored))));
       else
         results.push(
           await attemptLater(

@@ -47,6 +47,9 @@ export function fieldLength(bytes: Uint8Array, start: number, field: number): nu
 export function decodeField(bytes: Uint8Array, at: number): Value {
   const type = bytes[at]!;
   if (type < 0x80) return type;
+  if (type === 0xcc) return bytes[at + 1]!;
+  if (type === 0xcd) return getU16(bytes, at + 1);
+  if (type === 0xce) return getU32(bytes, at + 1);
   if ((type & 0xe0) === 0xa0) return decodeText(bytes, at + 1, type & 0x1f);
   return type >= compactType.date && type <= compactType.vector
     ? readCompact(bytes, at)

@@ -48,7 +48,7 @@ async function readBy(
   keys = ['1', '2', '3'],
   table = 'patients',
 ): Promise<string[]> {
-  const [{ n: last }] = (await search('')) as [{ n: number }];
+  const last = (await search(''))[0]!.n;
   await work();
   const read = [];
   for (const key of keys) {

@@ -14,7 +14,7 @@ export interface ShardUsage {
   readonly bytes: readonly (readonly [namespace: string, bytes: number])[];
 }
 
-export interface TableSample {
+interface TableSample {
   readonly rows: number;
   readonly indexes: number;
   readonly storedBytes: number;
@@ -28,7 +28,7 @@ const restFactor = 20;
 const tombstoneBytesMax = 128;
 
 /** A tenant that has deleted rows must not have to wait for a compaction. They are taken to be of average size. */
-export function deadBytesOf(
+function deadBytesOf(
   now: Omit<TableSample, 'deadBytes'>,
   before: TableSample | undefined,
 ): number {

@@ -71,6 +71,12 @@ export interface Keyring {
   readonly needsPurge?: true | undefined;
 }
 
+/** Returns the id of a collection's keyring if that asks for a purge. A copy that was never published has replaced no plaintext. */
+export function awaitedPurgeOf({ encryption, state }: CollectionInfo): string | undefined {
+  const keyring = encryption?.keyring;
+  return keyring?.needsPurge === true && state !== 'hidden' ? keyring.id : undefined;
+}
+
 /** The properties of a collection that can be altered. */
 export type AlterableSpec = Pick<
   CollectionSpec,

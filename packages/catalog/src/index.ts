@@ -143,6 +143,7 @@ export {
   CatalogIndex,
   entryOf,
   withReturnedRows,
+  awaitedPurgeOf,
   type CatalogChange,
   type CatalogKey,
 } from './catalog.ts';

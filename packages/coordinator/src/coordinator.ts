@@ -410,6 +410,10 @@ export class Coordinator implements Store, ChangeFeed {
     );
   }
 
+  endPurgeOfDropped(keyrings: readonly string[]): Promise<void> {
+    return this.#first.endPurgeOfDropped(keyrings);
+  }
+
   dropCollection(collection: CollectionInfo): Promise<void> {
     return this.#transact((schema) => schema.dropCollection(collection));
   }

@@ -92,6 +92,11 @@ export class ShardStore {
     );
   }
 
+  /** See `Store.endPurgeOfDropped`. */
+  endPurgeOfDropped(keyrings: readonly string[]): Promise<void> {
+    return this.#checkpointer.droppedRows.endPurge(keyrings);
+  }
+
   /** Gives later reads a new engine snapshot, and waits until the earlier ones, which keep deleted data, are released. */
   async renewSnapshots(signal: AbortSignal): Promise<void> {
     const { env, engine, views } = this.context;

@@ -21,7 +21,14 @@
 
 import { isThemisError } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
-import { shownNameOf, type CollectionInfo, type Keyring, withServerKeys } from '@themisdb/catalog';
+import {
+  awaitedPurgeOf,
+  shownNameOf,
+  type CollectionInfo,
+  type Keyring,
+  withServerKeys,
+} from '@themisdb/catalog';
+import type { CatalogView } from '@themisdb/storage';
 import { keyOwnerOf, keyringOf, tokenKeysOf } from './keyrings.ts';
 import { isUniqueByTokens } from './mixed-tokens.ts';
 import { rewriteStale, type ReencryptionDeps } from './rewrite-stale.ts';
@@ -91,13 +98,23 @@ export class KeyManager implements JobType<Rotation> {
       }));
   }
 
-  /** Returns, for each namespace that has some, the keyrings whose earlier plaintext is still in the files. */
+  /**
+   * Returns, for each namespace that has some, the keyrings whose earlier plaintext is still in the files. Dropping
+   * the column, its table or its namespace does not remove that plaintext, so dropped collections count too.
+   */
   pendingPurges(): PlaintextPurge[] {
-    const byNamespace = new Map<string, string[]>();
-    for (const { namespace, encryption } of this.collections())
-      if (encryption?.keyring?.needsPurge === true)
-        byNamespace.set(namespace, [...(byNamespace.get(namespace) ?? []), encryption.keyring.id]);
-    return Array.from(byNamespace, ([namespace, keyrings]) => ({ namespace, keyrings }));
+    const { dropped } = this.#database.store.catalog() as CatalogView;
+    const byNamespace = new Map<string, Set<string>>();
+    for (const collection of [...this.collections(), ...dropped.map(({ info }) => info)]) {
+      const { namespace } = collection;
+      const keyring = awaitedPurgeOf(collection);
+      if (keyring !== undefined)
+        byNamespace.set(namespace, (byNamespace.get(namespace) ?? new Set<string>()).add(keyring));
+    }
+    return Array.from(byNamespace, ([namespace, ids]) => ({
+      namespace,
+      keyrings: [...ids].sort(),
+    }));
   }
 
   async endPurge({ keyrings }: PlaintextPurge): Promise<void> {
@@ -106,6 +123,7 @@ export class KeyManager implements JobType<Rotation> {
         const { needsPurge, ...keyring } = keyringOf(current);
         return needsPurge && keyrings.includes(keyring.id) ? keyring : undefined;
       });
+    await this.#database.store.endPurgeOfDropped(keyrings);
   }
 
   describe({ name }: Rotation): string {

@@ -55,6 +55,20 @@ test('a server purges the plaintext of a column that it has encrypted, and names
   }
 });
 
+test('a drop of the column does not cancel the purge', async () => {
+  const data = join(folder, 'dropped');
+  const options = { rootKeys: () => testRootKeys(1) };
+  let db = await open(data, options);
+  await db.sql(fill);
+  await db.sql(`ALTER TABLE t SET (encryption = '${JSON.stringify(encryption)}')`);
+  await db.sql('ALTER TABLE t DROP ssn');
+  await db.close();
+  expect(filesWith(data, marker)).not.toEqual([]);
+  db = await open(data, options);
+  await until(() => filesWith(data, marker).length === 0);
+  await db.close();
+});
+
 test('an embedded database purges it too, also after a restart', async () => {
   const data = join(folder, 'embedded');
   const options = { rootKeys: () => testRootKeys(1) };

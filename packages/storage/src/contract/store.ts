@@ -135,6 +135,8 @@ export interface Store {
    * @param cancelled The ids of collections that are treated in this way although their transaction is open. It then fails.
    */
   recoverSchema(cancelled?: readonly number[]): Promise<void>;
+  /** Removes `Keyring.needsPurge` from the dropped collections that have one of these keyrings. */
+  endPurgeOfDropped(keyrings: readonly string[]): Promise<void>;
   /** @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one. */
   dropCollection(collection: CollectionInfo): Promise<void>;
   /**

@@ -1,14 +1,15 @@
 // A drop, a truncation or a rewrite deletes a collection's indexes and points at once. Its records stay, like any old
 // version, because the change feed and incremental backups read the documents of earlier changes there. They keep their
 // count, and move with their ring range. The catalog entry is deleted once the change log no longer reaches back to the
-// drop, and that of a temporary table at once.
+// drop, and that of a temporary table at once. On shard 1, an entry that asks for a purge of plaintext stays until that has ended.
 //
 // What a damaged file has taken with it is not kept, because no Raft snapshot of the shard can be read past it.
 
 import { equalBytes, retentionNowMs, TimeSlice } from '@themisdb/base';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { awaitedPurgeOf, type CollectionInfo } from '@themisdb/catalog';
 import { catalogShardId } from '@themisdb/sharding';
 import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
+import { encodeEntry } from '../catalog/catalog-codec.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeChanges } from '../format/change-codec.ts';
 import { CommandWriter } from '../format/command.ts';
@@ -117,6 +118,27 @@ export class DroppedRows {
     return left.length === 0;
   }
 
+  /** See `Store.endPurgeOfDropped`. No other shard acts on the mark, so this is no schema change. */
+  async endPurge(keyrings: readonly string[]): Promise<void> {
+    const { keys, pipeline } = this.#context;
+    const sizeHint = 1024 * keyrings.length;
+    const build = (timestamp: Timestamp): BuiltCommand => {
+      const command = new CommandWriter(timestamp, sizeHint);
+      const entries = pipeline.catalog.dropped.flatMap(({ info, ...rest }) => {
+        if (!keyrings.some((id) => id === awaitedPurgeOf(info))) return [];
+        const { needsPurge: _, ...keyring } = info.encryption!.keyring!;
+        return { ...rest, info: { ...info, encryption: { ...info.encryption!, keyring } } };
+      });
+      const written = entries.map((entry) => {
+        command.put(keys.meta(metaName.collection, entry.info.id), encodeEntry(entry));
+        return { text: keys.definitionText(entry.info.id) };
+      });
+      const catalog = entries.length === 0 ? undefined : pipeline.catalog.with(entries);
+      return { command: command.finish(), written, catalog };
+    };
+    await pipeline.submit({ sizeHint, build });
+  }
+
   async #deleteLost(): Promise<void> {
     const context = this.#context;
     const { keys, views, pipeline } = context;
@@ -150,8 +172,9 @@ export class DroppedRows {
   }
 
   /** The change feed reads the entries of shard 1. Another shard can lack the drop in its own change log. */
-  #hasExpired({ historyStart }: CatalogEntry): boolean {
+  #hasExpired({ info, historyStart }: CatalogEntry): boolean {
     const { env, keys, retained, retention } = this.#context;
+    if (keys.shard === catalogShardId && awaitedPurgeOf(info) !== undefined) return false;
     return (
       historyStart <= retained.current.trimmedVersion ||
       (keys.shard !== catalogShardId &&

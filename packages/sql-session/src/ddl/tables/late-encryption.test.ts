@@ -1,3 +1,4 @@
+import { KeyManager } from '@themisdb/database';
 import { testRootKeys, withDatabase } from '@themisdb/database/testing';
 import { verify } from '@themisdb/storage';
 import { expect, test } from 'vitest';
@@ -117,3 +118,33 @@ test('no policy decides by ciphertext', () =>
     }
     expect(await sql.must("SELECT doc->>'s' FROM d")).toBe('open');
   }));
+
+test.for([
+  'ALTER TABLE t DROP ssn',
+  'TRUNCATE t; DROP TABLE t',
+  'DROP SCHEMA public CASCADE',
+  'the namespace',
+])('the purge stays due after a drop, however long it waits: %s', (drop) =>
+  withDatabase(
+    { ...options, retention: { historyMs: 1000, changesMs: 1000 } },
+    async ({ open, database, stores, env }) => {
+      const [a, keys] = [new TestConnection(open), new KeyManager(open)];
+      const expire = async (): Promise<void> => {
+        await env.timers.sleep(120_000);
+        for (let round = 0; round < 2; round++)
+          for (const store of stores.values()) await store.checkpoint();
+      };
+      await a.must("CREATE TABLE t (id int PRIMARY KEY, ssn text); INSERT INTO t VALUES (1, 'x')");
+      await a.must(encrypt('t', { ssn: [] }));
+      const due = keys.pendingPurges();
+      expect(due).toHaveLength(1);
+      await (drop === 'the namespace' ? database.dropNamespace() : a.must(drop));
+      await expire();
+      expect(keys.pendingPurges()).toEqual(due);
+      await keys.endPurge(due[0]!);
+      expect(keys.pendingPurges()).toEqual([]);
+      await expire();
+      expect(stores.get(1)!.context.views.current.catalog.dropped).toEqual([]);
+    },
+  ),
+);

@@ -124,6 +124,24 @@ export function rangesOfUndivided({
   return colocatedIn === undefined ? undefined : [ringRangeOfPrefix(colocatedIn)];
 }
 
+/** A range that has all data of a collection, and its only owner. */
+export interface SoleOwner {
+  readonly shard: number;
+  readonly range: TokenRange;
+}
+
+/** Returns the one shard among several that has all data of a collection, if there is such a shard. */
+export function soleOwnerOf(
+  map: ShardMap,
+  collection: Omit<EntityPlacement, 'uuidNamespace'> | undefined,
+): SoleOwner | undefined {
+  if (collection === undefined || map.shards.length === 1) return undefined;
+  const [range, second] = rangesOfUndivided(collection) ?? [];
+  if (range === undefined || second !== undefined) return undefined;
+  const { shard, end } = map.rangeOf(range.start);
+  return end < range.end ? undefined : { shard, range };
+}
+
 /** Whether a shard can hold records or index entries of a collection. */
 export function mayHold(
   map: ShardMap,

@@ -38,7 +38,8 @@ import {
   type TextRange,
 } from '@themisdb/storage/format';
 import { lockModes, withWeaker, type LockModes } from '@themisdb/storage/commit';
-import { catalogShardId } from '@themisdb/sharding';
+import { catalogShardId, soleOwnerOf, type ShardMap } from '@themisdb/sharding';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { PendingReleases } from './pending-releases.ts';
 
 export interface LockHolderDeps {
@@ -46,6 +47,11 @@ export interface LockHolderDeps {
   readonly shards: ReadonlyMap<number, Shard>;
   readonly counts?: LockCounts;
   readonly releases?: PendingReleases;
+}
+
+/** Every lock on a table begins on the same shard, so that two cannot deadlock: its only one, or else shard 1. */
+export function firstShardToLock(map: ShardMap, table: CollectionInfo | undefined): number {
+  return soleOwnerOf(map, table)?.shard ?? catalogShardId;
 }
 
 export interface LockHolderOptions {
@@ -265,15 +271,15 @@ export class LockHolder {
     return { status, skipped };
   }
 
-  /** Locks a table on all shards. Shard 1 comes first, so that two such calls cannot deadlock. */
-  async lockTable(id: number, mode: LockMode, how: Acquisition): Promise<void> {
+  /** Locks a table on all shards. @param first See `firstShardToLock`. */
+  async lockTable(id: number, mode: LockMode, how: Acquisition, first: number): Promise<void> {
     const lock = async (shard: number): Promise<unknown> =>
       this.acquire(
         shard,
         [{ key: tableKey(new KeySpace(shard), id), modes: lockModes[mode] }],
         how,
       );
-    await lock(1);
+    await lock(first);
     await allOrFirstError([...this.#deps.shards.keys()].map(lock));
   }
 

@@ -19,7 +19,7 @@ import {
 import { followsCatalog, schemaChanged } from '@themisdb/storage/participant';
 import { catalogShardId } from '@themisdb/sharding';
 import { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
-import { areLocksLost, isLockError, LockHolder } from '../locks/lock-holder.ts';
+import { areLocksLost, firstShardToLock, isLockError, LockHolder } from '../locks/lock-holder.ts';
 import type { SnapshotProvider } from '../read/snapshot-provider.ts';
 import { ownersOfHomes } from './owners-of-homes.ts';
 
@@ -137,7 +137,7 @@ export class SchemaCommitter {
 
   /** Lets open pessimistic transactions finish, because their clients do not expect to have to retry. */
   async #awaitWriters(holder: LockHolder, step: SchemaStep, base: CatalogView): Promise<void> {
-    const { env, shards } = this.#deps;
+    const { env, shards, snapshots } = this.#deps;
     const writable = entriesOfStep(step).filter(({ info }) => {
       const known = base.byId(info.id);
       return known !== undefined && known.state === undefined;
@@ -146,8 +146,11 @@ export class SchemaCommitter {
     if (isAnyDown) return;
     const endMs = env.clock.monotonicMs() + lockWaitMsMax;
     try {
-      for (const { info } of writable)
-        await holder.lockTable(info.id, 'barrier', { timeoutMs: endMs - env.clock.monotonicMs() });
+      for (const { info } of writable) {
+        const how = { timeoutMs: endMs - env.clock.monotonicMs() };
+        const first = firstShardToLock(snapshots.map, base.byId(info.id));
+        await holder.lockTable(info.id, 'barrier', how, first);
+      }
     } catch (error) {
       const isOver = isLockError(error, '55P03') || isLockError(error, '40P01');
       if (!isOver && !areLocksLost(error)) throw error;

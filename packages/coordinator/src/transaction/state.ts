@@ -11,6 +11,7 @@ import {
 } from '@themisdb/base';
 import { themisError, type Uuid, transactionTooLarge, systemNamespace } from '@themisdb/protocol';
 import { type CollectionInfo, shownNameOf } from '@themisdb/catalog';
+import { soleOwnerOf, type SoleOwner } from '@themisdb/sharding';
 import {
   type Timestamp,
   type TransactionOptions,
@@ -238,8 +239,17 @@ export class TransactionState {
   }
 
   /** The caller must pass the layer to `WriteState.addLayer`, or close it. */
-  openLayer(collectionId: number): Promise<StagedLayer> {
-    return StagedLayer.open(this.deps, collectionId, this.reads.view.homeOf(collectionId));
+  openLayer(
+    collectionId: number,
+    only: readonly SoleOwner[] | undefined = this.soleOwnersOf([collectionId]),
+  ): Promise<StagedLayer> {
+    return StagedLayer.open(this.deps, collectionId, this.reads.view.homeOf(collectionId), only);
+  }
+
+  /** Returns the shards of some collections, or undefined if one of them is divided. */
+  soleOwnersOf(ids: Iterable<number>): SoleOwner[] | undefined {
+    const owners = Array.from(ids, (id) => soleOwnerOf(this.deps.map(), this.catalog.byId(id)));
+    return owners.every((owner) => owner !== undefined) ? owners : undefined;
   }
 
   /** Returns a time slice whose pauses end with an error once the transaction is cancelled or has ended. */

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, merge, pooledBytes } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
-import { catalogShardId } from '@themisdb/sharding';
+import { catalogShardId, overlapOf, rangesOfUndivided, type TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import {
   catalogAfter,
@@ -13,7 +13,14 @@ import {
 import type { Timestamp } from '../contract/transaction.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
-import { keyBytes, textRangeOf, type TextRange, metaName } from '../format/keys.ts';
+import {
+  idAtEnd,
+  isMeta,
+  keyBytes,
+  textRangeOf,
+  type TextRange,
+  metaName,
+} from '../format/keys.ts';
 import { hasToken, ownsStill, withoutRange } from '../format/owned-ranges.ts';
 import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
 import { TransactionProposal } from '../commit/proposal.ts';
@@ -107,9 +114,16 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   new Validation(context, locks === undefined ? effects : { ...effects, locks }).run();
   // Locks do not move with their rows.
   const given = rangeGivenBy(writeSet);
-  if (given !== undefined)
-    context.locks.revoke((key) => hasToken([given], ringTokenOfKey(catalog, keyBytes(key)) ?? -1n));
+  if (given !== undefined) context.locks.revoke((key) => protects(keyBytes(key), given, catalog));
   return { effects, missing };
+}
+
+/** Whether the lock on a key stands for data in a ring range. A table that is not divided may be locked on this shard alone. */
+function protects(key: Uint8Array, range: TokenRange, catalog: CatalogView): boolean {
+  if (!isMeta(key, metaName.collection))
+    return hasToken([range], ringTokenOfKey(catalog, key) ?? -1n);
+  const table = catalog.byId(idAtEnd(key));
+  return (table && rangesOfUndivided(table))?.some((own) => overlapOf(own, range)) === true;
 }
 
 /**

@@ -341,7 +341,7 @@ export class BulkLoader implements RowLoader {
       const layer = await orAfter(opening, state.deps.env.timers, shardsTimeoutMs, undefined);
       if (layer !== undefined) return layer;
       throw themisError('NO_LEADER', {
-        message: 'a load needs all shards, and one does not respond',
+        message: 'a load needs all shards of its table, and one does not respond',
       });
     } catch (error) {
       opening.then(

@@ -1,8 +1,8 @@
 import { isThemisError, thresholds } from '@themisdb/base';
 import type { CollectionInfo, Catalog } from '@themisdb/catalog';
-import { catalogShardId } from '@themisdb/sharding';
+import { catalogShardId, type SoleOwner } from '@themisdb/sharding';
 import { referencesTo, keyBytes } from '@themisdb/storage';
-import { ringTokenOfKey } from '@themisdb/storage/catalog';
+import { collectionOfKey, ringTokenOfKey } from '@themisdb/storage/catalog';
 import {
   type ChangeRecord,
   hasToken,
@@ -70,7 +70,7 @@ export function prefersStaging(
   collection: CollectionInfo,
   rows: number,
 ): boolean {
-  return state.options.isAutocommit === true && isLargeOnAllShards(state, collection, rows);
+  return state.options.isAutocommit === true && isWorthStaging(state, collection, rows);
 }
 
 /**
@@ -84,12 +84,12 @@ export async function sparesSearchIndexes(
 ): Promise<boolean> {
   const { indexKinds } = state.deps.catalogShard;
   if (!collection.indexes.some((index) => indexKinds.isSearched(index))) return false;
-  if (!isLargeOnAllShards(state, collection, rows)) return true;
+  if (!isWorthStaging(state, collection, rows)) return true;
   return (await countEntities(state.reads.view, collection.id)) > 0;
 }
 
-/** Staging needs all shards, which costs nothing if the rows need them anyway. */
-function isLargeOnAllShards(
+/** Staging needs all shards of the table, which costs nothing unless the rows may be those of one tenant. */
+function isWorthStaging(
   state: TransactionState,
   collection: CollectionInfo,
   rows: number,
@@ -186,7 +186,7 @@ export async function lockedLayer(
   if (known === undefined || mustCheck || (isExclusive && !layer.isExclusive))
     for (const table of [id, ...(isExclusive ? referringIds(state.catalog, collection) : [])]) {
       await state.tableLocks.lock(table);
-      await layer.callAll('settleWrites', { collectionId: table });
+      await awaitPreparedWrites(state, layer, table);
       if (mustCheck) await state.tableLocks.mustBeUnchanged(table);
     }
   if (mustCheck) layer.checkedFor = state.reads.view;
@@ -199,6 +199,21 @@ function referringIds(catalog: Catalog, collection: CollectionInfo): number[] {
   const { id, namespace, name } = collection;
   if (catalog.find(namespace, name)?.id !== id) return [];
   return referencesTo(catalog, collection).map(({ from }) => from.id);
+}
+
+/** A table that refers to the layer's own can lie on other shards. */
+async function awaitPreparedWrites(
+  state: TransactionState,
+  layer: StagedLayer,
+  collectionId: number,
+): Promise<void> {
+  const isReached = layer.reaches(state.soleOwnersOf([collectionId]));
+  const used = isReached ? layer : await state.openLayer(collectionId);
+  try {
+    await used.callAll('settleWrites', { collectionId });
+  } finally {
+    if (!isReached) used.close();
+  }
 }
 
 /** Returns the ranges of a collection's records and unique values. */
@@ -240,22 +255,38 @@ export async function stage(
   }
 }
 
+/** An event without a row is stored on shard 1. */
+const systemRange: SoleOwner = { shard: catalogShardId, range: { start: 0n, end: 1n } };
+
+/** Returns a layer with an area for each of the events. A transaction that has turned to other tables gets one on all shards. */
+async function layerForEvents(
+  state: TransactionState,
+  events: ReturnType<typeof bufferedEvents>,
+): Promise<StagedLayer> {
+  const tables = new Set(events.map(({ key }) => key && collectionOfKey(state.catalog, key)));
+  const others = tables.delete(undefined) ? [systemRange] : [];
+  const only = state.soleOwnersOf(tables as Set<number>)?.concat(others);
+  const known = state.writes.extensibleLayer(eventsCollectionId);
+  if (known?.reaches(only) === true) return known;
+  const layer = await state.openLayer(eventsCollectionId, known === undefined ? only : undefined);
+  state.writes.addLayer(layer);
+  return layer;
+}
+
 /** Stages the events of all tables. They have a layer of their own, because they outlast a table that is dropped or rewritten. */
 async function stageEvents(state: TransactionState): Promise<void> {
   const { deps } = state;
   const writeBuffer = state.writes.buffer;
   const events = bufferedEvents(writeBuffer);
   if (events.length === 0) return;
-  const layer = await layerFor(state, eventsCollectionId);
-  const first = layer.areas.find(({ keys }) => keys.shard === catalogShardId)!;
+  const layer = await layerForEvents(state, events);
   const pages = new Map(
     layer.areas.map((area) => [area, { records: [] as ChangeRecord[], bytes: 0 }]),
   );
   for (const { record, key } of events) {
     // An event quotes its row, so it must lie where that row may.
-    const token = key && ringTokenOfKey(state.catalog, key);
-    const area =
-      token === undefined ? first : layer.areas.find(({ owned }) => hasToken(owned, token))!;
+    const token = (key && ringTokenOfKey(state.catalog, key)) ?? systemRange.range.start;
+    const area = layer.areas.find(({ owned }) => hasToken(owned, token))!;
     const page = pages.get(area)!;
     page.records.push(record);
     page.bytes += record.detail!.length;

@@ -43,7 +43,8 @@ import {
   RingFinder,
 } from '@themisdb/storage/format';
 import { IndexStatisticsCache } from '@themisdb/storage/indexes';
-import { keyTokensIn, type Home } from '@themisdb/sharding';
+import { moved } from '@themisdb/storage/participant';
+import { keyTokensIn, type Home, type SoleOwner } from '@themisdb/sharding';
 
 const heartbeatMs = 5000;
 const congestedMs = 50;
@@ -141,7 +142,9 @@ export class AreaClient {
   /** Withdraws the pages from the commit, because another layer lists their changes. */
   leaveChangesTo({ areas }: StagedLayer): void {
     assert(this.#changes > 0, 'pages are withdrawn once');
-    areas.find(({ keys }) => keys.shard === this.keys.shard)!.historyBytes += this.historyBytes;
+    const successor = areas.find(({ keys }) => keys.shard === this.keys.shard);
+    if (successor === undefined) throw moved();
+    successor.historyBytes += this.historyBytes;
     this.parts.splice(this.parts.indexOf(this.find(pagesPart)!), 1);
     this.#changes = this.#removals = this.historyBytes = 0;
   }
@@ -217,7 +220,7 @@ interface Output {
   removed: number;
 }
 
-/** Sorted entries of one collection, divided among staging areas on all shards. */
+/** Sorted entries of one collection, divided among staging areas on the shards that can have them. */
 export class StagedLayer {
   readonly collectionId: number;
   readonly areas: readonly AreaClient[];
@@ -250,41 +253,43 @@ export class StagedLayer {
     this.#fileBytes = Math.min(sentFileBytes(limits), limits.sortBytes / areas.length);
   }
 
-  /** @throws WRITE_CONFLICT if this node does not know all shards yet. */
-  static async open(deps: StagingDeps, collectionId: number, home: Home): Promise<StagedLayer> {
+  /**
+   * @param only The ring ranges to which all entries belong, with their expected owners. Default: the whole ring.
+   * @throws WRITE_CONFLICT if this node does not know all shards yet.
+   */
+  static async open(
+    deps: StagingDeps,
+    collectionId: number,
+    home: Home,
+    only?: readonly SoleOwner[],
+  ): Promise<StagedLayer> {
     const areas: AreaClient[] = [];
+    const shards = new Set(only?.map(({ shard }) => shard) ?? deps.shards.keys());
     try {
       await allOrFirstError(
-        [...deps.shards.keys()].map(async (shard) =>
-          areas.push(await AreaClient.open(deps, shard)),
-        ),
+        [...shards].map(async (shard) => areas.push(await AreaClient.open(deps, shard))),
       );
-      if (
-        coversRanges(
-          areas.flatMap(({ owned }) => owned),
-          wholeRing,
-        )
-      )
-        return new StagedLayer(collectionId, home, areas, deps.limits);
-      throw themisError('WRITE_CONFLICT', {
-        message: 'a shard has just been added; run the request again',
-      });
+      if (ownAll(areas, only)) return new StagedLayer(collectionId, home, areas, deps.limits);
     } catch (error) {
       for (const area of areas) area.close();
       throw error;
     }
+    for (const area of areas) area.close();
+    // The ranges have moved.
+    if (only !== undefined) return await StagedLayer.open(deps, collectionId, home);
+    throw themisError('WRITE_CONFLICT', {
+      message: 'a shard has just been added; run the request again',
+    });
+  }
+
+  /** Whether the layer has an area on each shard of some ranges, or by default of the whole ring. */
+  reaches(only: readonly SoleOwner[] | undefined): boolean {
+    return ownAll(this.areas, only);
   }
 
   /** Returns the area on the shard of a whole key. */
   areaOf(key: Uint8Array): AreaClient {
-    return this.areas[
-      this.#owners[
-        this.#ring.find(
-          key,
-          spaceOf(key) === space.index ? key.length - ownerBytes : ownedPrefixBytes,
-        )
-      ]!
-    ]!;
+    return this.areas[this.#ownerOf(spaceOf(key), key, ownedPrefixBytes, key.length)]!;
   }
 
   /** Call this with a whole key before it is staged. */
@@ -304,7 +309,7 @@ export class StagedLayer {
     return this.areas.every(({ parts }) => parts.length === 0);
   }
 
-  /** Makes one call on every shard. */
+  /** Makes one call on each of its shards. */
   async callAll<Name extends keyof StagingCalls>(
     name: Name,
     argument: Omit<StagingCalls[Name][0], 'id'>,
@@ -402,4 +407,11 @@ export class StagedLayer {
       else if (of === space.index) area.statistics.notePut(owner, bytes, start, end, 0);
     }
   }
+}
+
+function ownAll(areas: readonly AreaClient[], only: readonly SoleOwner[] | undefined): boolean {
+  return coversRanges(
+    areas.flatMap(({ owned }) => owned),
+    only?.map(({ range }) => range) ?? wholeRing,
+  );
 }

@@ -21,7 +21,7 @@ export function awaitTables(
     const key = tableKey(leader.keys, collection.id);
     if (locks !== undefined) {
       if (locks.rows.isLockedOut(collection.id, leader.keys.shard, key))
-        return locks.rows.awaitTable(leader.keys.shard, key);
+        return locks.rows.awaitTable(collection, leader.keys.shard, key);
     } else if (
       options.isAutocommit === true &&
       options.attempt === 1 &&
@@ -38,7 +38,7 @@ export function awaitTables(
   }
 }
 
-/** A table lock is taken on all shards, so one lock table is enough. A mirror has a copy of its owner's. */
+/** A schema change locks its table on all shards, so one lock table shows it. A mirror has a copy of its owner's. */
 function anyLeader(replicas: ReadonlyMap<number, ShardStore>): ShardStore['context'] | undefined {
   for (const { context } of replicas.values())
     if (context.pipeline.isLeading || context.isMirror) return context;

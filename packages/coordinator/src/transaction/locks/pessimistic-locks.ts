@@ -67,7 +67,12 @@ import { isAnnotation } from '../schema/annotations.ts';
 import type { SchemaHost } from '../schema/schema-host.ts';
 import { SchemaTransaction } from '../schema/schema-transaction.ts';
 import { StatementLocks } from './statement-locks.ts';
-import { OptimisticTableLocks, tryLockAtHome, tryLockTables } from './table-locks.ts';
+import {
+  lockEverywhere,
+  OptimisticTableLocks,
+  tryLockAtHome,
+  tryLockTables,
+} from './table-locks.ts';
 import type { CommitExtras } from '../commit/split.ts';
 import type { Committed } from '../commit/transaction-committer.ts';
 
@@ -138,8 +143,8 @@ type StatementView = Pick<
  * P2. A write set commits only while the transaction holds all its locks on that shard, and its session holds all
  *     its advisory locks.
  * P3. A transaction that locks rows of a table has an intent lock on that table on one shard, and a table lock is
- *     held on all shards. One shard is enough for exclusion, and a wait on another could deadlock with a table lock.
- *     In the home region of a placement policy, see `tryLockAtHome`.
+ *     held on all its shards. One shard is enough for exclusion, and a wait on another could deadlock with a table lock.
+ *     See `tryLockAtHome`.
  * P4. Other transactions check their foreign keys against the original of a table that this one has replaced. Before
  *     it removes a key from the copy, it therefore excludes the writers of the referring tables.
  * P5. A key that a nested statement has locked is checked against the snapshot of an enclosing statement that writes it.
@@ -205,11 +210,16 @@ export class PessimisticLocks implements TransactionLocks {
       state: this.#state,
       lockTable: async (id, policy) => {
         const { mark } = holder;
-        await holder.lockTable(id, 'update', { ...this.rows.wait, policy });
+        await lockEverywhere(
+          this.#deps,
+          holder,
+          { id, mode: 'update' },
+          { ...this.rows.wait, policy },
+        );
         return holder.mark > mark;
       },
       tryLockTables: (ids, timeoutMs) =>
-        tryLockTables(holder, this.#deps.env.clock, ids, { ...this.rows.wait, timeoutMs }),
+        tryLockTables(this.#deps, holder, ids, { ...this.rows.wait, timeoutMs }),
       holdsTable: (id) => holder.onTable(id).length > 0,
       wait: () => this.rows.wait,
       awaitKey: (key) => this.#awaitKey(key, 'update'),
@@ -536,7 +546,7 @@ export class PessimisticLocks implements TransactionLocks {
       { ...this.rows.wait, policy },
     ).catch((error: unknown) => failRead(error, this.#view));
     if (home !== undefined) return void (mode === 'key share' || this.rows.essential.add(home));
-    await this.#holder.lockTable(id, mode, { ...this.rows.wait, policy });
+    await lockEverywhere(this.#deps, this.#holder, { id, mode }, { ...this.rows.wait, policy });
     if (mode !== 'key share')
       for (const shard of this.#deps.shards.keys()) this.rows.essential.add(shard);
     await this.#deps.syncCatalog();

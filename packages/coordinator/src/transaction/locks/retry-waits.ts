@@ -243,10 +243,11 @@ const firstTimeoutMs = 50;
  */
 async function queueForLocks(
   deps: LockHolderDeps,
-  { writes, reads, options, lockedKey, heldTables, statements }: TransactionState,
+  state: TransactionState,
   wait: LockWait,
   wanted: WantedLocks = new WantedLocks(),
 ): Promise<LockHolder> {
+  const { writes, reads, options, lockedKey, heldTables, statements } = state;
   const tables = heldTables instanceof OptimisticTableLocks ? [...heldTables.tables] : [];
   if (tables.length === 0) {
     writes.buffer.records.forEach((record) => wanted.addRecord(record));
@@ -275,7 +276,7 @@ async function queueForLocks(
   for (let timeoutMs = firstTimeoutMs; ; timeoutMs *= 2) {
     const holder = new LockHolder(deps, { isRestartable: true });
     try {
-      for (const id of tables) await excludeWriters(holder, id, within(Infinity));
+      for (const id of tables) await excludeWriters(state.deps, holder, id, within(Infinity));
       for (const group of groups) {
         const { shard, locks } = group;
         const { mark } = holder;

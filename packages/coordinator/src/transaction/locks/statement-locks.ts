@@ -37,10 +37,9 @@ import {
   type RecordPlace,
   type TextRange,
 } from '@themisdb/storage/format';
-import { catalogShardId } from '@themisdb/sharding';
 import { partsOf, rangeOfKey } from '../../read/shard-reads.ts';
 import type { DistributedView } from '../../read/distributed-view.ts';
-import { isLockError, type LockHolder } from '../../locks/lock-holder.ts';
+import { firstShardToLock, isLockError, type LockHolder } from '../../locks/lock-holder.ts';
 import { restart } from '../../read/restart.ts';
 import { inOrderOf, WantedLocks, type LockScope, type ShardLocks } from '../../locks/row-locks.ts';
 import type { TransactionState } from '../state.ts';
@@ -161,12 +160,15 @@ export class StatementLocks implements TableLocks {
 
   async lock(id: number, timeoutMs: number | undefined = this.wait.timeoutMs): Promise<void> {
     if (this.#owner.schema.isPrivate(id)) return;
-    await excludeWriters(this.holder, id, { ...this.wait, timeoutMs });
+    const first = await excludeWriters(this.#state.deps, this.holder, id, {
+      ...this.wait,
+      timeoutMs,
+    });
     for (const shard of this.holder.grants.keys()) this.essential.add(shard);
     this.#view.use(id);
     // An online schema change waits only for the holders of intent locks.
-    const intent = this.intentOn(id, catalogShardId);
-    if (intent !== undefined) await this.holder.acquire(catalogShardId, [intent], this.wait);
+    const intent = this.intentOn(id, first);
+    if (intent !== undefined) await this.holder.acquire(first, [intent], this.wait);
   }
 
   async mustBeUnchanged(id: number): Promise<void> {
@@ -301,12 +303,12 @@ export class StatementLocks implements TableLocks {
   }
 
   /** Waits for the intent lock on a table. @throws WRITE_CONFLICT at READ COMMITTED, to get a new snapshot. */
-  async awaitTable(shard: number, key: KeyText): Promise<void> {
+  async awaitTable(table: CollectionInfo, shard: number, key: KeyText): Promise<void> {
     const { mark } = this.holder;
     this.#hasAwaitedTable = true;
     await this.holder.acquire(shard, [{ key, modes: lockModes.intent }], this.wait);
-    // Table locks begin on shard 1. Anywhere else, a second intent lock could deadlock with them (invariant P3).
-    if (shard !== catalogShardId) this.holder.releaseTo(mark);
+    // Unless table locks begin on this shard, a second intent lock could deadlock with them (invariant P3).
+    if (shard !== firstShardToLock(this.#state.deps.map(), table)) this.holder.releaseTo(mark);
     if (this.#state.options.isolation === 'read committed') throw restart('row changed');
   }
 

@@ -1,14 +1,16 @@
-import { allOrFirstError, type Env } from '@themisdb/base';
+import { allOrFirstError } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import { tokenOfShardKey, type ShardMap } from '@themisdb/sharding';
+import { rangesOfUndivided, soleOwnerOf, type SoleOwner } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
-import { type LockMode, type LockWait, type Placement, keyText } from '@themisdb/storage';
+import { type LockMode, type LockWait, keyText } from '@themisdb/storage';
 import { KeySpace } from '@themisdb/storage/format';
 import { lockModes, type WriteBufferMark } from '@themisdb/storage/commit';
 import { rangesOfTable } from '../bulk/stage-writes.ts';
+import type { TransactionDeps } from '../deps.ts';
 import { type TransactionState } from '../state.ts';
 import { noCollection, tableKey } from '@themisdb/storage/participant';
 import {
+  firstShardToLock,
   isLockError,
   LockHolder,
   type Acquisition,
@@ -30,35 +32,56 @@ export interface TableLocks {
   close(): void;
 }
 
-/** Excludes the writers of a table, and other loads. Unlike a schema change, this admits `key share`. */
+type TableLockDeps = Pick<TransactionDeps, 'env' | 'catalog' | 'map' | 'placement'>;
+
+/** Locks a table on all shards, as a change of its definition must. */
+export function lockEverywhere(
+  deps: TableLockDeps,
+  holder: LockHolder,
+  { id, mode }: { readonly id: number; readonly mode: LockMode },
+  how: Acquisition,
+): Promise<void> {
+  return holder.lockTable(id, mode, how, firstShardToLock(deps.map(), deps.catalog().byId(id)));
+}
+
+/**
+ * Excludes the writers of a table, and other loads. Unlike a schema change, this admits `key share`.
+ * Returns the shard on which the locks begin.
+ */
 export async function excludeWriters(
+  deps: TableLockDeps,
   holder: LockHolder,
   id: number,
   wait: LockWait,
-): Promise<void> {
+): Promise<number> {
   const { mark } = holder;
+  const table = deps.catalog().byId(id);
   try {
-    await holder.lockTable(id, 'no key update', wait);
-    await holder.lockTable(id, 'share', wait);
+    for (const mode of ['no key update', 'share'] as const) {
+      const home = table && (await tryLockAtHome(deps, holder, { table, mode }, wait));
+      if (home === undefined) await lockEverywhere(deps, holder, { id, mode }, wait);
+    }
   } catch (error) {
     holder.releaseTo(mark);
     throw error;
   }
+  return firstShardToLock(deps.map(), table);
 }
 
 /** Locks tables for a schema change, within one timeout. After a refusal, the holder has none of the new locks. */
 export async function tryLockTables(
+  deps: TableLockDeps,
   holder: LockHolder,
-  clock: Env['clock'],
   ids: readonly number[],
   wait: LockWait & { readonly timeoutMs: number },
 ): Promise<{ readonly id: number; readonly error: unknown } | undefined> {
   const { mark } = holder;
+  const { clock } = deps.env;
   const endMs = clock.monotonicMs() + wait.timeoutMs;
   for (const id of ids) {
     const timeoutMs = Math.max(1, endMs - clock.monotonicMs());
     try {
-      await holder.lockTable(id, 'update', { ...wait, timeoutMs });
+      await lockEverywhere(deps, holder, { id, mode: 'update' }, { ...wait, timeoutMs });
     } catch (error) {
       if (!isLockError(error, '55P03')) throw error;
       holder.releaseTo(mark);
@@ -71,41 +94,49 @@ export async function tryLockTables(
 const nilUuid = '00000000-0000-0000-0000-000000000000' as Uuid;
 
 /**
- * Locks a table on one shard of this node's region, if every conflicting lock is also taken there. That holds for the shard
- * of a co-located table, and otherwise for the two modes that conflict only with locks on all shards. Two unused keys at
- * the ends of the range are locked too, so that the shard must own the range, and a move revokes the grant.
+ * Locks a table on one shard, if every conflicting lock is also taken there. That holds for the only shard of a table. For a
+ * divided table, it holds for a shard of this node's region in the two modes that conflict only with locks on all shards. Two
+ * unused keys at the ends of the range are locked too, so that the shard must own the range, and a move revokes the grant.
  *
  * Returns the shard, or undefined if the caller has to lock all shards and to refresh its catalog.
  */
 export async function tryLockAtHome(
-  deps: { placement(): Placement | undefined; map(): ShardMap },
+  deps: TableLockDeps,
   holder: LockHolder,
   { table, mode }: { readonly table: CollectionInfo; readonly mode: LockMode },
   how: Acquisition,
 ): Promise<number | undefined> {
-  const { id, namespace, colocatedIn, schemaVersion } = table;
-  const range = deps.placement()?.homeRange(namespace);
-  if (range === undefined) return undefined;
-  const [shard, second] = ownersOf(deps.map(), [range]);
-  const suffices =
-    colocatedIn === undefined
-      ? mode === 'key share' || mode === 'intent'
-      : range.start === tokenOfShardKey(colocatedIn);
-  if (!suffices || second !== undefined) return undefined;
-  const keys = new KeySpace(shard!);
+  const home = soleOwnerOf(deps.map(), table) ?? shardInRegion(deps, table, mode);
+  if (home === undefined) return undefined;
+  const { shard, range } = home;
+  const { id, schemaVersion } = table;
+  const keys = new KeySpace(shard);
   const ends = [range.start, range.end - 1n].map((token) => ({
     key: keyText(keys.record(noCollection, token, nilUuid)),
     modes: lockModes['key share'],
   }));
   const { mark } = holder;
   const locks = [{ key: tableKey(keys, id), modes: lockModes[mode] }, ...ends];
-  const { status } = await holder.acquire(shard!, locks, {
+  const { status } = await holder.acquire(shard, locks, {
     ...how,
     schema: new Map([[id, schemaVersion]]),
   });
   if (status !== 'stale') return shard;
   holder.releaseTo(mark);
   return undefined;
+}
+
+function shardInRegion(
+  deps: TableLockDeps,
+  table: CollectionInfo,
+  mode: LockMode,
+): SoleOwner | undefined {
+  if (rangesOfUndivided(table) !== undefined || (mode !== 'key share' && mode !== 'intent'))
+    return undefined;
+  const range = deps.placement()?.homeRange(table.namespace);
+  if (range === undefined) return undefined;
+  const [shard, second] = ownersOf(deps.map(), [range]);
+  return second === undefined ? { shard: shard!, range } : undefined;
 }
 
 /** See `TableLocks.mustBeUnchanged`. */
@@ -141,7 +172,7 @@ export class OptimisticTableLocks implements TableLocks {
   }
 
   async lock(id: number, timeoutMs?: number): Promise<void> {
-    await excludeWriters(this.holder, id, { ...this.#wait, timeoutMs });
+    await excludeWriters(this.#state.deps, this.holder, id, { ...this.#wait, timeoutMs });
     this.tables.add(id);
   }
 

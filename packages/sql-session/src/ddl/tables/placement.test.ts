@@ -334,6 +334,42 @@ describe('a statement that begins on the whole tables', () => {
   );
 });
 
+describe('a lock on a whole table', () => {
+  test.for(['divided', 'gathered'])('ends when the table is %s', (how) =>
+    withTables(async ({ a, b, store }) => {
+      await a.must('BEGIN; LOCK TABLE posts IN SHARE MODE');
+      await (how === 'divided' ? b.must(set('posts', how)) : store.tables.gather('default', {}));
+      await b.must("UPDATE posts SET title = 'changed'");
+      expect(await a.query('UPDATE users SET n = 1 WHERE id = 1; COMMIT')).toBe('ERROR 40001');
+    })(),
+  );
+
+  test(
+    'lets its holder change the table before a waiting change, on another shard too',
+    withTables(async ({ a, b, store, env, shardsOf }) => {
+      await drain(store.moves.moveRange({ from: 1, to: 3, range: rangesOfHome(wholeHome)[0]! }));
+      expect(shardsOf('posts')).toEqual([3]);
+      await a.must('BEGIN; LOCK TABLE posts');
+      const waiting = b.query('ALTER TABLE posts ADD later int');
+      await env.timers.sleep(3000);
+      await a.must('ALTER TABLE posts ADD extra int; COMMIT');
+      expect(await waiting).toBe('ALTER TABLE');
+    }),
+  );
+});
+
+test(
+  'a large removal from a whole table cascades to a divided one',
+  withTables(
+    async ({ a }) => {
+      await a.must(set('posts', 'divided'));
+      await a.must('DELETE FROM users WHERE id > 30');
+      expect(await a.must('SELECT count(*), max(author) FROM posts')).toBe('110|30');
+    },
+    { thresholds: { stagedRowsMin: 1, stagedShare: 1e-6 } },
+  ),
+);
+
 test(
   'a namespace with data is co-located',
   withTables(async ({ a, store, shardsOf, database }) => {

@@ -1,7 +1,8 @@
 import { isThemisError } from '@themisdb/base';
-import { mustRelation } from '@themisdb/planner';
+import { findRelation, mustRelation } from '@themisdb/planner';
 import type { pg } from '@themisdb/sql';
-import { syncAtHome } from '@themisdb/storage';
+import { catalogShardId, rangesOfUndivided, shardName } from '@themisdb/sharding';
+import { areDefinitionsCurrent, syncAtHome } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { SessionCatalog } from '../session-catalog.ts';
 
@@ -34,6 +35,8 @@ export async function currentRelation(
   } = session;
   const find = (): CollectionInfo =>
     mustRelation(name, { catalog: session.catalog, namespace, ...catalog.path });
+  const known = findRelation(name, { catalog: session.catalog, namespace, ...catalog.path });
+  if (known !== undefined && (await isCurrentAtOwnShard(catalog, known))) return known;
   await syncDefinitions(catalog);
   try {
     return find();
@@ -42,4 +45,19 @@ export async function currentRelation(
     await store.syncCatalog();
     return find();
   }
+}
+
+/** A table that lies on another shard must be usable while shard 1 is down. */
+async function isCurrentAtOwnShard(
+  { session, path }: SessionCatalog,
+  table: CollectionInfo,
+): Promise<boolean> {
+  const { store } = session.database;
+  const placement = store.placementOf(table);
+  return (
+    placement.type === 'whole' &&
+    placement.shard !== shardName(catalogShardId) &&
+    path.fallbacks.length === 0 &&
+    (await areDefinitionsCurrent(store, session.namespace, rangesOfUndivided(table)![0]!))
+  );
 }

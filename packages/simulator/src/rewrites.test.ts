@@ -38,6 +38,41 @@ test('a rewrite shows as a job, and survives the loss of the leader', longTest, 
   }),
 );
 
+test('related tables get their shard keys together, through the loss of the leader', longTest, () =>
+  withSqlCluster({ shards: 3, hasWholeTables: true }, async (given) => {
+    const { cluster, leader, followers, connect } = given;
+    const [altering, open, writer] = await Promise.all(
+      [0, 1, 1].map((n) => connect(followers[n]!)),
+    );
+    const shardKeys = (): Promise<unknown[]> =>
+      Promise.all(
+        ['t', 'lines'].map(async (name) => {
+          const path = `/collections/${name}`;
+          return (await cluster.client().request<{ shardKey?: string }>('GET', path)).shardKey;
+        }),
+      );
+    await writer!.query(`CREATE TABLE lines (id int REFERENCES t ON DELETE CASCADE);
+      INSERT INTO lines VALUES (1), (2), (3)`);
+    await open!.query('BEGIN; INSERT INTO lines VALUES (1)');
+    const rewrite = altering!.query(
+      'ALTER TABLE t SET (shard_key = id); ALTER TABLE lines SET (shard_key = id)',
+    );
+    await cluster.sleep(2000);
+    await writer!.query('DELETE FROM t WHERE id = 2');
+    expect(await shardKeys()).toEqual([undefined, undefined]);
+
+    leader.stop('power failure');
+    await cluster.sleep(3000);
+    leader.start();
+    await open!.query('ROLLBACK');
+    await writer!.query(`${increment(3)}; INSERT INTO lines VALUES (3)`);
+    await rewrite;
+    expect(await shardKeys()).toEqual(['id', 'id']);
+    expect(await countersIn(writer!)).toEqual([0, 1]);
+    expect((await writer!.query('TABLE lines ORDER BY id')).rows.map(Number)).toEqual([1, 3, 3]);
+  }),
+);
+
 test('the purge of plaintext waits for a node that is down', longTest, () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-keys-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));

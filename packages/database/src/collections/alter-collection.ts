@@ -148,17 +148,21 @@ export class Alteration {
     return { ...spec, encryption: { ...spec.encryption!, keyring } };
   }
 
-  /** An empty table is changed at once. A row whose new key cannot be computed twice could not be found in the copy. */
+  /**
+   * An empty table is changed at once, unless others share its switch. A row whose new key cannot be computed twice could not
+   * be found in the copy.
+   */
   async #canFollow(): Promise<boolean> {
     const old = this.#old;
     const { changesKeys, conversions } = this.#plan;
     const { database, schemaTransaction } = this.#session;
     const schema = schemaTransaction!.schema!;
-    if (!schema.isOnline || schema.hasChanged(old.id) || isTemporary(old.name)) return false;
+    if (!schema.mayFollow(old.id) || isTemporary(old.name)) return false;
     if (old.model === 'timeseries' || !holdsData(old)) return false;
     if (changesKeys && [...(conversions?.values() ?? [])].some(({ isStable }) => isStable !== true))
       return false;
-    if ((old.sql?.partitioning ?? old.sql?.partitionOf) !== undefined) return true;
+    if (schema.isJoint || (old.sql?.partitioning ?? old.sql?.partitionOf) !== undefined)
+      return true;
     return (await inSnapshot(database.store, (each) => each.reader(old).count())) > 0;
   }
 
@@ -259,12 +263,15 @@ export class Alteration {
     follow: ((copy: TrailingCopy) => void) | undefined,
   ): Promise<void> {
     const session = this.#session;
-    const [old, plan, origin] = [this.#old, this.#plan, this.#origin];
+    const schema = session.schemaTransaction!.schema!;
+    // The rewrite of a related table has given this one a version that no snapshot has.
+    const old = follow === undefined ? this.#old : schema.originalOf(this.#old.id)!;
+    const [plan, origin] = [this.#plan, this.#origin];
     if (old.sql?.partitioning !== undefined) return;
     const { cipher } = session.database;
     const conversion = new RowConversion({ old, target, plan, rules, origin, cipher });
     if (follow === undefined) {
-      await session.schemaTransaction!.schema!.refresh();
+      await schema.refresh();
       return await loadCopy(session, conversion, session.schemaTransaction!);
     }
     const copy = new OnlineCopy(session, conversion);

@@ -9,11 +9,14 @@ const changes = [
   'shard_key = id',
 ];
 
-/** Divides a table, makes it whole or gives it a shard key, which must not affect its workload. A short timeout cancels that. */
-export async function changePlacement(client: SqlClient, table: string): Promise<void> {
-  const change = client.prng.pick(changes);
+/** Divides a table, makes it whole, or gives one or two a shard key, which must not affect their workloads. A short timeout cancels that. */
+export async function changePlacement(client: SqlClient, tables: readonly string[]): Promise<void> {
+  const { prng } = client;
+  const change = prng.pick(changes);
+  const chosen = [prng.pick(tables)];
+  if (change.startsWith('shard_key') && prng.chance(0.5)) chosen.push(prng.pick(tables));
   try {
-    await client.sql(`ALTER TABLE ${table} SET (${change})`);
+    await client.sql(chosen.map((table) => `ALTER TABLE ${table} SET (${change})`).join('; '));
     client.cluster.marks.hit(`SQL: a table got ${change}`);
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;

@@ -72,9 +72,7 @@ export class SqlClients {
     for (let n = 0; n < sqlPlacements * wholeTables && this.#tables.length > 0; n++) {
       const client = newClient();
       loops.push(
-        this.#repeat(client, 20 * thinkMs, isRunning, () =>
-          changePlacement(client, client.prng.pick(this.#tables)),
-        ),
+        this.#repeat(client, 20 * thinkMs, isRunning, () => changePlacement(client, this.#tables)),
       );
     }
     await Promise.all(loops);

@@ -24,6 +24,8 @@ export interface SessionStatement {
   readonly prepared: PreparedStatement;
   /** Whether the session runs the statement itself, as it does SET and COMMIT. */
   readonly isSessionCommand: boolean;
+  /** The statements of the same text that run as part of this one. See `joinRewrites`. */
+  readonly joined?: readonly ParsedStatement[];
   /** Set if the tree is that of a template. See shapes/shape.ts. */
   readonly prepareAsWritten?: () => Awaitable<SessionStatement>;
 }

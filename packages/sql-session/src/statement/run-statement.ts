@@ -376,9 +376,11 @@ export class StatementRunner {
   }
 
   /** An ALTER TABLE that has its transaction to itself can rewrite online, and can start again after an interruption. */
-  #alterAlone(portal: Portal): Promise<void> {
+  async #alterAlone(portal: Portal): Promise<void> {
     const { access, block } = this.#owner;
-    return repeatInterrupted(access.database.env, async (isOnline, onBegin) => {
+    const { joined = [] } = portal.statement;
+    for (const { text } of joined) await this.#observe('ddl', text);
+    await repeatInterrupted(access.database.env, async (isOnline, onBegin) => {
       block.discardTransaction();
       await block.cleanup;
       throwIfAborted(portal.cancellation);
@@ -386,7 +388,7 @@ export class StatementRunner {
         this.#startInBlock(portal, true, (run) => {
           const schema = block.transaction!.schema!;
           onBegin(schema);
-          return isOnline ? schema.online(run) : run();
+          return isOnline ? schema.online(run, joined.length > 0) : run();
         }),
       );
     });

@@ -155,10 +155,19 @@ export interface TransactionSchema extends SchemaEditor {
    * @throws WRITE_CONFLICT if the definition is no longer `collection`, or another change is running.
    */
   migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
-  /** Runs the transaction's only statement. Its rewrites let writers continue, and lock their tables only to switch. */
-  online<Result>(statement: () => Promise<Result>): Promise<Result>;
-  /** Whether a rewrite that begins now can let writers continue. */
-  readonly isOnline: boolean;
+  /**
+   * Runs the transaction's only statement. Its rewrites let writers continue, and lock their tables only to switch.
+   * @param isJoint Whether it consists of several changes, which share that switch.
+   */
+  online<Result>(statement: () => Promise<Result>, isJoint?: boolean): Promise<Result>;
+  /** Whether a rewrite of a collection that begins now can let writers continue. */
+  mayFollow(collectionId: number): boolean;
+  /** See `online`. */
+  readonly isJoint: boolean;
+  /** Runs a check that needs the locks of the online rewrites once they have switched, or without any at once. */
+  afterSwitch(check: () => Promise<void>): Promise<void>;
+  /** The committed definition that the transaction's changes of a collection replace. */
+  originalOf(collectionId: number): CollectionInfo | undefined;
   /** Whether an online rewrite has begun, and nobody has cancelled it. After an interruption, it should start again. */
   readonly mayStartAgain: boolean;
   /** Allocates consecutive oids for a definition that has to contain them, and resolves with the first. */

@@ -32,6 +32,10 @@ const pauseFactor = 4;
  * Until step 3 nothing excludes other schema changes. Most wait for the copy of their own accord, and the others fail step 4.
  */
 export class OnlineRewrites {
+  /** See `TransactionSchema.online`. */
+  readonly isJoint: boolean;
+  /** See `TransactionSchema.afterSwitch`. */
+  readonly checks: (() => Promise<void>)[] = [];
   readonly #deps: TransactionDeps;
   readonly #host: SchemaHost;
   /** The committed catalog at the start of the statement. */
@@ -43,7 +47,8 @@ export class OnlineRewrites {
   readonly #copies = new Map<CollectionInfo, TrailingCopy>();
   #hasSwitched = false;
 
-  constructor(deps: TransactionDeps, host: SchemaHost) {
+  constructor(deps: TransactionDeps, host: SchemaHost, isJoint: boolean) {
+    this.isJoint = isJoint;
     this.#deps = deps;
     this.#host = host;
     this.#seen = host.state.reads.view.committedCatalog;

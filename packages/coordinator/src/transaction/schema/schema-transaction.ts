@@ -54,6 +54,8 @@ interface Change {
   readonly end?: Clearing['change'];
   /** Whether the writers of the collection continue. See `#sparesWriters`. */
   readonly isShared?: boolean;
+  /** Whether only online rewrites have changed it, as they do a table that is related to theirs. */
+  readonly isPostponed?: boolean;
   /** Set if the table was changed without staging, because it had no rows: the indexes that it had then. */
   readonly whileEmpty?: readonly IndexInfo[] | undefined;
 }
@@ -226,22 +228,40 @@ export class SchemaTransaction implements TransactionSchema {
     return this.#editor.dropIndex(collection, index);
   }
 
-  get isOnline(): boolean {
+  mayFollow(id: number): boolean {
     const rewrites = this.#rewrites;
     if (rewrites === undefined || rewrites.hasSwitched) return false;
+    // A copy is made from the committed rows, so they must still have their committed form.
+    if (this.isPrivate(id) || (this.hasChanged(id) && this.#changes.get(id)?.isPostponed !== true))
+      return false;
     // Whoever waits for an earlier lock would wait for the copying too.
     return rewrites.isPending || [...this.#changes.values()].every(({ original }) => !original);
+  }
+
+  get isJoint(): boolean {
+    return this.#rewrites?.isJoint === true;
+  }
+
+  originalOf(id: number): CollectionInfo | undefined {
+    return this.#changes.get(id)?.original?.info;
+  }
+
+  async afterSwitch(check: () => Promise<void>): Promise<void> {
+    if (this.#rewrites?.isPending === true) return void this.#rewrites.checks.push(check);
+    await this.refresh();
+    await check();
   }
 
   get mayStartAgain(): boolean {
     return this.#mayStartAgain;
   }
 
-  async online<Result>(statement: () => Promise<Result>): Promise<Result> {
-    const rewrites = (this.#rewrites = new OnlineRewrites(this.#deps, this.#host));
+  async online<Result>(statement: () => Promise<Result>, isJoint = false): Promise<Result> {
+    const rewrites = (this.#rewrites = new OnlineRewrites(this.#deps, this.#host, isJoint));
     try {
       const result = await statement();
       await this.#switchOver();
+      for (const check of rewrites.checks) await check();
       return result;
     } catch (error) {
       const mayBeCancelled = this.#mayStartAgain && hasCode(error, 'WRITE_CONFLICT');
@@ -261,7 +281,8 @@ export class SchemaTransaction implements TransactionSchema {
   }
 
   async migrateCollection(old: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
-    const rewrites = migration.canFollow === true && this.isOnline ? this.#rewrites : undefined;
+    const rewrites =
+      migration.canFollow === true && this.mayFollow(old.id) ? this.#rewrites : undefined;
     const prepare = async (target: CollectionInfo): Promise<void> => {
       if (migration.rewrites && (await this.#host.transaction.reader(old).count()) > 0)
         await this.#stage([target]);
@@ -457,11 +478,13 @@ export class SchemaTransaction implements TransactionSchema {
       const isShared = await this.#sparesWriters(entry);
       const original = await this.#lock(entry, isShared);
       await this.#lockName(entry);
+      const before = changes.get(entry.info.id);
       changes.set(entry.info.id, {
         entry,
         original,
         isShared,
-        whileEmpty: changes.get(entry.info.id)?.whileEmpty,
+        isPostponed: this.#postponing !== undefined && before?.isPostponed !== false,
+        whileEmpty: before?.whileEmpty,
         end: entry.isDropped ? step.change : undefined,
       });
     }

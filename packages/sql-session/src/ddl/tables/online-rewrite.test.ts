@@ -6,6 +6,7 @@ import {
 } from '@themisdb/database/testing';
 import { verify, type CatalogView } from '@themisdb/storage';
 import { describe, expect, test } from 'vitest';
+import { sendRequest } from '../../testing/entry-points.ts';
 import { TestConnection } from '../../testing/sql-connection.ts';
 
 interface Fixture extends TestDatabase {
@@ -255,6 +256,97 @@ test(
     { shards: 1, thresholds: { stagedShare: 1e-6 } },
   ),
 );
+
+describe('a text with the rewrites of related tables', () => {
+  const related = `CREATE TABLE empty (tenant text, id int, PRIMARY KEY (tenant, id), FOREIGN KEY (tenant, id) REFERENCES t);
+    CREATE TABLE lines (id int PRIMARY KEY, tenant text, owner int, FOREIGN KEY (tenant, owner) REFERENCES t ON DELETE CASCADE);
+    CREATE TABLE notes (tenant text, line int REFERENCES lines ON DELETE CASCADE);
+    INSERT INTO lines SELECT id, tenant, id FROM t; INSERT INTO notes SELECT tenant, id FROM lines`;
+  const setKey = 'SET (shard_key = tenant)';
+  const changes = {
+    empty: setKey,
+    t: setKey,
+    lines: `DROP CONSTRAINT lines_pkey, ADD PRIMARY KEY (tenant, id), ADD UNIQUE (id), ${setKey}`,
+    notes: setKey,
+  };
+  const names = Object.keys(changes) as (keyof typeof changes)[];
+  const textOf = (order = names): string =>
+    order.map((name) => `ALTER TABLE ${name} ${changes[name]}`).join('; ');
+  const keyedIn = ({ store }: Fixture['open']): string[] =>
+    names.filter((name) => store.catalog().find('default', name)!.shardKey !== undefined);
+  const counts = `SELECT ${names.map((name) => `(SELECT count(*) FROM ${name})`).join()}`;
+
+  test.for([
+    names,
+    ['notes', 'lines', 'empty', 't'] as typeof names,
+    ['t', 'notes', 'empty', 'lines'] as typeof names,
+  ])('lets their writers continue, and switches them together: %s, %s, %s, %s', (order) =>
+    withTable(async ({ a, b, begin, open }) => {
+      await a.must(`${related}; CREATE TABLE last AS SELECT 1 AS id`);
+      const rewrite = await begin(`${textOf(order)}; ALTER TABLE last ${gated}`);
+      await b.must(`SET lock_timeout = '100ms'; DELETE FROM t WHERE id <= 10;
+          INSERT INTO t VALUES ('t0', 100); INSERT INTO empty VALUES ('t0', 100);
+          INSERT INTO lines VALUES (100, 't0', 100); INSERT INTO notes VALUES ('t0', 100), ('t0', 100)`);
+      expect(keyedIn(open)).toEqual([]);
+      expect(await rewrite.finish()).toContain('ALTER TABLE');
+      expect([keyedIn(open), await b.must(counts)]).toEqual([names, '1|51|51|52']);
+      expect(await b.query("INSERT INTO lines VALUES (100, 't1', 11)")).toBe('ERROR 23505');
+      expect(await b.query("INSERT INTO lines VALUES (101, 't1', 1)")).toBe('ERROR 23503');
+      expect(await b.query('DELETE FROM t WHERE id = 100')).toBe('ERROR 23503');
+      await b.must('DELETE FROM t WHERE id = 11');
+      expect(await b.must(counts)).toBe('1|50|50|51');
+    })(),
+  );
+
+  test.for([
+    ['INSERT INTO notes VALUES (NULL, 1)', '22023'],
+    ["INSERT INTO links (_from, _to) VALUES ('lines/1', 'other/1')", '2BP01'],
+  ] as const)('leaves all of them as they were after %s', ([write, sqlstate]) =>
+    withTable(async ({ a, b, c, open, waits }) => {
+      await a.must(`${related}; CREATE TABLE links () USING edge`);
+      await c.must("BEGIN; UPDATE t SET n = '3' WHERE id = 3");
+      const altering = a.query(textOf());
+      expect(await waits(altering)).toBe(true);
+      await b.must(write);
+      await c.must('COMMIT');
+      const before = await b.must(counts);
+      expect(await altering).toBe(`ERROR ${sqlstate}`);
+      expect([keyedIn(open), await b.must(counts)]).toEqual([[], before]);
+    })(),
+  );
+
+  test(
+    'may change a table twice, and point a foreign key to the new primary key',
+    withTable(async ({ a, b, c, waits }) => {
+      await a.must(related);
+      await c.must("BEGIN; INSERT INTO lines VALUES (100, 't1', 1)");
+      const altering = a.must(`${textOf()};
+        ALTER TABLE t ADD note text DEFAULT 'none'; ALTER TABLE t ${retype};
+        ALTER TABLE notes ADD FOREIGN KEY (tenant, line) REFERENCES lines`);
+      expect(await waits(altering)).toBe(true);
+      await b.must("UPDATE t SET n = '4' WHERE id = 2");
+      await c.must('COMMIT');
+      await altering;
+      expect(await b.must('SELECT sum(n), min(note) FROM t')).toBe('4|none');
+      expect(await b.must(counts)).toBe('0|60|61|60');
+      expect(await b.query("INSERT INTO notes VALUES ('t0', 1)")).toBe('ERROR 23503');
+    }),
+  );
+
+  test(
+    'does the same as a request',
+    withTable(async ({ a, b, c, open, waits }) => {
+      await a.must(related);
+      await c.must("BEGIN; INSERT INTO notes VALUES ('t1', 1)");
+      const altering = sendRequest(a.session, { text: textOf() });
+      expect(await waits(altering)).toBe(true);
+      await b.must('DELETE FROM t WHERE id = 2');
+      await c.must('COMMIT');
+      await altering;
+      expect([keyedIn(open), await b.must(counts)]).toEqual([names, '0|59|59|60']);
+    }),
+  );
+});
 
 describe('a new shard key', () => {
   test.for(['t', 'heap'])('keeps the URNs of %s working', (name) =>

@@ -106,9 +106,10 @@ export async function prepareForShardKey(
 /** Looks again for edges, which can have been added while the table was copied, or by a transaction that is still open. */
 export async function finishShardKey({ ddl, old }: TableDraft): Promise<void> {
   const { schema, locks } = ddl.session.schemaTransaction!;
-  await schema!.refresh();
-  for (const edges of edgeTablesOf(ddl)) await locks!.lockTable(edges, 'share');
-  await mustHaveNoEdges(partitionTree(ddl.current(old!)!, ddl.session.schema.catalog()), ddl);
+  await schema!.afterSwitch(async () => {
+    for (const edges of edgeTablesOf(ddl)) await locks!.lockTable(edges, 'share');
+    await mustHaveNoEdges(partitionTree(ddl.current(old!)!, ddl.session.schema.catalog()), ddl);
+  });
 }
 
 function edgeTablesOf(ddl: Ddl): CollectionInfo[] {

@@ -531,7 +531,6 @@ export class TableChange {
     const affected = { changed: this.#changed, dropped: this.#dropped };
     if (checksDependents) await checkByQuery(draft, affected, columns, sql);
     if (Object.keys(this.renamed).length === 0) await checkExclusions(draft, affected, sql);
-    // The partitions share one switch, which the check must not bring forward.
     if (shardKey !== undefined && !this.isInherited) await finishShardKey(draft);
   }
 

@@ -29,6 +29,12 @@ import { hasRole, Survey } from '../placement/survey.ts';
 import { Policies } from './policies.ts';
 import { isSameRule } from '../state/placement-rule.ts';
 import { moveRefused } from '../state/errors.ts';
+import {
+  forbiddenCopiesAfter,
+  purgeWarning,
+  suggestionForForbiddenCopies,
+  type Observation,
+} from '../placement/forbidden-copies.ts';
 import { suggestionForWholeTables } from '../placement/whole-tables.ts';
 
 export interface ManagerOptions extends Omit<ManagerContext, 'keeper' | 'survey'> {
@@ -56,6 +62,8 @@ export class Manager {
   );
   /** The splits and merges that the most recent load measurement suggests. */
   suggestions: readonly Suggestion[] = [];
+  /** Set while the nodes purge forbidden copies of the whole tables. */
+  warning: string | undefined;
   busyLeader: BusyLeader | undefined;
   /** The result of the last `probeMetadata`. */
   metadataProblem: string | undefined;
@@ -69,7 +77,7 @@ export class Manager {
   readonly #follower: ManagerOptions['follower'];
   readonly #directory: DirectoryWriter;
   #lastSurvey: Survey | undefined;
-  /** The change that the sizes of the shards and of their whole tables suggest. */
+  /** The change that the sizes of the shards, or the place and size of the whole tables, suggest. */
   #forSize: Suggestion | undefined;
   /**
    * The inputs from which the cluster state was last cleaned up. The cleanup is skipped until one of them
@@ -273,7 +281,8 @@ export class Manager {
     const seen = await this.#survey();
     if (await this.#handOver(seen)) return;
     await ranges.moves.recordOwners();
-    const state = await this.#tidy(seen);
+    const state = await this.#noteForbiddenCopies(await this.#tidy(seen), seen);
+    this.warning = purgeWarning(state, seen);
     this.#measure(state, seen);
     const [first] = this.suggestions;
     if (first === undefined || state.isPaused || !this.#isAutomatic(first, seen)) return;
@@ -299,6 +308,19 @@ export class Manager {
     });
     if (successor !== undefined) await replica.transferLeadership(successor.nodeId);
     return successor !== undefined;
+  }
+
+  #observation(state: ClusterState, seen: Survey): Observation {
+    const { ranges } = this.#context;
+    return { state, seen, map: ranges.shardMap, catalog: ranges.catalog() };
+  }
+
+  async #noteForbiddenCopies(state: ClusterState, seen: Survey): Promise<ClusterState> {
+    const forbiddenCopies = forbiddenCopiesAfter(this.#observation(state, seen));
+    if (forbiddenCopies === state.forbiddenCopies) return state;
+    return await this.#context.keeper.change((now) =>
+      now.version === state.version ? { ...now, forbiddenCopies } : now,
+    );
   }
 
   async #tidy(seen: Survey): Promise<ClusterState> {
@@ -358,7 +380,8 @@ export class Manager {
       responses.length === seen.statuses.size;
     this.#forSize = runningJob(state)
       ? undefined
-      : (suggestionForWholeTables(ranges.shardMap, wholeTables, isFirstAllowed, state.policies) ??
+      : (suggestionForForbiddenCopies(this.#observation(state, seen)) ??
+        suggestionForWholeTables(ranges.shardMap, wholeTables, isFirstAllowed, state.policies) ??
         splitForSize({ ...load, ...settings, bytes: divisible, shardRules }));
     const forLoad = this.load.isSettled ? suggestionsFor(load) : [];
     // A merge could undo a split that was made for size.

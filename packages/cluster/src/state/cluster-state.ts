@@ -61,6 +61,12 @@ export interface ClusterState {
   readonly policies?: readonly Policy[] | undefined;
   /** The shards that are dedicated to the ranges with a given rule. The others follow the default policy. */
   readonly shardRules?: Readonly<Record<number, PlacementRule | undefined>> | undefined;
+  /**
+   * The nodes that have stored whole tables against their role or certificate, until all nodes have purged their files.
+   * `purge` is the version of this state at which the last such copy had left.
+   */
+  readonly forbiddenCopies?:
+    { readonly nodes: readonly number[]; readonly purge?: number } | undefined;
   readonly isPaused: boolean;
   /** The most recent jobs, oldest first. Only the newest can be running. */
   readonly jobs: readonly Job[];

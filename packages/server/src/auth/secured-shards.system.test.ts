@@ -15,6 +15,7 @@ import {
   splitBody,
   type ResponseHead,
 } from '../http/forwarding/forward-codec.ts';
+import { filesWith } from '../testing/files-with.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { TestCluster, type TestNode } from '../testing/test-cluster.ts';
 import { audienceAt, signedRequest } from '../testing/test-signed-requests.ts';
@@ -24,7 +25,7 @@ const rebalance = '/api/admin/rebalance';
 
 async function start(
   count: number,
-  flags: Record<string, number>,
+  flags: Record<string, number | string>,
   profiles: TestCertificates['profiles'] = new Map(),
 ) {
   const root = mkdtempSync(join(tmpdir(), 'themis-guard-'));
@@ -141,6 +142,43 @@ test('a node stores only the shards and ranges in its certificate, and leaders v
   }
   const removed = await order('/api/admin/members', { type: 'remove', id: 3 });
   expect(removed.json.members, removed.text).toHaveLength(2);
+});
+
+test('whole tables leave a node whose certificate is limited, and its files', async () => {
+  const { cluster, certificates, first, order } = await start(3, {
+    engine: 'rocksdb',
+    'cluster-shards': 2,
+    'cluster-replicas': 2,
+  });
+  const [limited, marker] = [cluster.nodes[2]!, 'q7Zk2Xw9Lp4Rv8Tn'];
+  const sql = async (query: string): Promise<unknown> => {
+    const { status, text, json } = await limited.send('POST', '/query/sql', { json: { query } });
+    expect(status, text).toBe(200);
+    return json.rows;
+  };
+  const copies = (): string[] => filesWith(cluster.folderOf(limited), marker);
+  await sql(`CREATE TABLE t (id text PRIMARY KEY, s text UNIQUE);
+      INSERT INTO t SELECT i || '${marker}', i || '${marker}' FROM generate_series(1, 30) i`);
+  await sql("DELETE FROM t WHERE id LIKE '1%'");
+  await cluster.stopNode(limited);
+  expect(copies()).not.toEqual([]);
+
+  certificates.profiles.set(limited.id, { role: 'manager' });
+  certificates.node(limited.id);
+  await cluster.startNode(limited);
+  const { suggestions } = await untilShown(first, rebalance, (json) => json.suggestions[0]);
+  expect(suggestions[0].reason).toContain('certificate of node 3');
+  expect(suggestions[0].command).toMatch(/^themisdb rebalance --from shard-001 --to shard-002/);
+  expect((await order(rebalance, {})).status).toBe(200);
+  await untilShown(first, rebalance, ({ warning }) => /not yet purged/.test(warning));
+  await untilShown(first, rebalance, ({ warning }) => warning === undefined);
+  await sql(`CREATE TABLE later AS TABLE t`);
+  for (const table of ['t', 'later']) {
+    const { placement } = (await limited.send('GET', `/collections/${table}`)).json;
+    expect(placement).toEqual({ type: 'whole', shard: 'shard-002' });
+  }
+  expect(await sql('SELECT count(*)::int FROM t NATURAL JOIN later')).toEqual([[19]]);
+  expect(copies()).toEqual([]);
 });
 
 test('one signed placement policy authorizes its new shard and its move, and the files are purged', async () => {

@@ -16,6 +16,11 @@ export const rewriteBugs: readonly PlantedBug[] = [
     'this.#mustBeUnchanged(table);',
     'void table;',
   ]),
+  foundBy(test, 'rewrites: the checks that have waited for the switch are skipped', [
+    'coordinator/src/transaction/schema/schema-transaction.ts',
+    'for (const check of rewrites.checks) await check();',
+    '',
+  ]),
   foundBy(test, 'rewrites: a changed row leaves its copy and its claims behind', [
     'database/src/collections/table-copy.ts',
     'await this.#remove(changes, before);',

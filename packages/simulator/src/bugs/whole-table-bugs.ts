@@ -28,6 +28,11 @@ export const wholeTableBugs: readonly PlantedBug[] = [
     'if (!giveSameRows(known.home, info.home, owned))',
     'if (false)',
   ]),
+  foundBy(placement, 'whole tables: a table lock outlives the move of its rows', [
+    'storage/src/participant/proposals.ts',
+    'if (!isMeta(key, metaName.collection))',
+    'if (true)',
+  ]),
   foundBy(placement, 'whole tables: a claim is placed as if its table were divided', [
     'storage/src/catalog/key-placement.ts',
     'if (where === space.index || where === space.placed)',

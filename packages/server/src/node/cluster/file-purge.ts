@@ -1,11 +1,12 @@
 import { rangeOfSubject, type ClusterState, type Policy } from '@themisdb/cluster';
 import { redactResponse } from '@themisdb/database';
-import type { Redaction, ShardStore } from '@themisdb/storage';
+import type { TokenRange } from '@themisdb/sharding';
+import { wholeRing, type Redaction, type ShardStore } from '@themisdb/storage';
 import type { NodeData } from '../../contract/node-data.ts';
 import { tryPurge } from '../storage/purge.ts';
 
 /**
- * Removes deleted data from this node's files when a placement policy asks for it (see `Policy.purge`). Nothing is
+ * Removes deleted data from this node's files when the manager asks for it (see `Policy.purge` and `forbiddenCopies`). Nothing is
  * persisted, so a restart repeats a purge for which the manager is still waiting.
  */
 export class FilePurge {
@@ -14,18 +15,23 @@ export class FilePurge {
   readonly #closing = new AbortController();
   #wantedVersion = 0;
   #pending: readonly Policy[] = [];
+  #ranges: readonly TokenRange[] = [];
   #isRunning = false;
 
   constructor(data: NodeData) {
     this.#data = data;
   }
 
-  follow({ policies = [] }: ClusterState): void {
+  follow({ policies = [], forbiddenCopies }: ClusterState): void {
     this.#wantedVersion = Math.max(
-      0,
+      forbiddenCopies?.purge ?? 0,
       ...policies.map(({ purge }) => (typeof purge === 'number' ? purge : 0)),
     );
     this.#pending = policies.filter(({ purge }) => typeof purge === 'number');
+    this.#ranges =
+      forbiddenCopies?.purge === undefined
+        ? this.#pending.map(({ subject }) => rangeOfSubject(subject))
+        : wholeRing;
     if (!this.#isRunning) void this.#run();
   }
 
@@ -73,7 +79,7 @@ export class FilePurge {
     this.#isRunning = true;
     while (this.#wantedVersion > (this.purgedVersion ?? 0) && !signal.aborted) {
       const version = this.#wantedVersion;
-      const ranges = this.#pending.map(({ subject }) => rangeOfSubject(subject));
+      const ranges = this.#ranges;
       const erase = (store: ShardStore, shard: number): Promise<number | undefined> =>
         store.eraseMoved(ranges, this.#redactionOn(shard));
       if (await tryPurge(this.#data, erase, signal)) this.purgedVersion = version;

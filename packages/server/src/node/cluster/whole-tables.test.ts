@@ -89,6 +89,18 @@ test('whole tables leave shard 1 when a node lacks the shard role', async () => 
   ]);
 });
 
+test('the manager adds a shard for them if there is none, and has the files purged', async () => {
+  const operator = await start({ 'cluster.autoReshard': 'growth' });
+  await operator.addNode();
+  const managing = await operator.addNode({ roles: 'manager' });
+  await operator.until('rebalance', ({ warning }) => /not yet purged/.test(warning));
+  await operator.until('rebalance', ({ warning }) => warning === undefined);
+  await operator.untilHeldBy(2, [1, 2]);
+  const { json } = await operator.node.send('GET', '/collections/orders');
+  expect(json.placement).toEqual({ type: 'whole', shard: 'shard-002' });
+  expect(await sql(managing, 'SELECT count(*)::int FROM orders')).toEqual([[20]]);
+});
+
 test('a policy for a shard key value does not take along the namespace of that name', async () => {
   const operator = await start({ 'cluster.shards': 2 });
   await operator.order('nodes', { ...operator.placeOf(operator.node), region: 'eu' });

@@ -179,6 +179,7 @@ export async function balanceOf(request: ClientRequest, hasUsedMetadata = false)
   const running = state && runningJob(state);
   const last = state?.jobs.at(-1);
   const problem = noMetadata ?? (running && jobs.task.problem) ?? placing.problem;
+  const warning = manager.warning ?? placing.warning;
   const isDone =
     running === undefined &&
     placing.moves.length + placing.joining.length === 0 &&
@@ -199,7 +200,7 @@ export async function balanceOf(request: ClientRequest, hasUsedMetadata = false)
     leaving: [...placing.leaving],
     unreachable: [...placing.unreachable],
     problem: problem && problemFor(request, problem),
-    warning: placing.warning && problemFor(request, placing.warning),
+    warning: warning && problemFor(request, warning),
     suggestions: (running ? [] : suggestions).map((each) => suggestionBody(request, each)),
     busy_leader: busyLeader && {
       shard_id: shardName(busyLeader.shard),

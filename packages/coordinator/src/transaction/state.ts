@@ -33,7 +33,7 @@ import {
 import type { LockHolder } from '../locks/lock-holder.ts';
 import type { TransactionDeps } from './deps.ts';
 import type { Effects, Locking } from '@themisdb/storage/commit';
-import { StagedLayer } from './bulk/staged-layer.ts';
+import { StagedLayer, type LayerShard } from './bulk/staged-layer.ts';
 import { ReadState } from './read-state.ts';
 import { ChargedReads } from './charged-reads.ts';
 import { StatementState } from './statement-state.ts';
@@ -241,7 +241,7 @@ export class TransactionState {
   /** The caller must pass the layer to `WriteState.addLayer`, or close it. */
   openLayer(
     collectionId: number,
-    only: readonly SoleOwner[] | undefined = this.soleOwnersOf([collectionId]),
+    only: readonly LayerShard[] | undefined = this.soleOwnersOf([collectionId]),
   ): Promise<StagedLayer> {
     return StagedLayer.open(this.deps, collectionId, this.reads.view.homeOf(collectionId), only);
   }

@@ -1,6 +1,6 @@
 import { isThemisError, thresholds } from '@themisdb/base';
 import type { CollectionInfo, Catalog } from '@themisdb/catalog';
-import { catalogShardId, type SoleOwner } from '@themisdb/sharding';
+import { catalogShardId } from '@themisdb/sharding';
 import { referencesTo, keyBytes } from '@themisdb/storage';
 import { collectionOfKey, ringTokenOfKey } from '@themisdb/storage/catalog';
 import {
@@ -255,19 +255,18 @@ export async function stage(
   }
 }
 
-/** An event without a row is stored on shard 1. */
-const systemRange: SoleOwner = { shard: catalogShardId, range: { start: 0n, end: 1n } };
-
 /** Returns a layer with an area for each of the events. A transaction that has turned to other tables gets one on all shards. */
 async function layerForEvents(
   state: TransactionState,
   events: ReturnType<typeof bufferedEvents>,
 ): Promise<StagedLayer> {
   const tables = new Set(events.map(({ key }) => key && collectionOfKey(state.catalog, key)));
-  const others = tables.delete(undefined) ? [systemRange] : [];
-  const only = state.soleOwnersOf(tables as Set<number>)?.concat(others);
+  // An event without a row is stored on shard 1.
+  const others = tables.delete(undefined) ? [{ shard: catalogShardId }] : [];
+  const owners = state.soleOwnersOf(tables as Set<number>);
+  const only = owners && [...owners, ...others];
   const known = state.writes.extensibleLayer(eventsCollectionId);
-  if (known?.reaches(only) === true) return known;
+  if (known?.reaches(only) === true && known.reaches(others)) return known;
   const layer = await state.openLayer(eventsCollectionId, known === undefined ? only : undefined);
   state.writes.addLayer(layer);
   return layer;
@@ -285,8 +284,10 @@ async function stageEvents(state: TransactionState): Promise<void> {
   );
   for (const { record, key } of events) {
     // An event quotes its row, so it must lie where that row may.
-    const token = (key && ringTokenOfKey(state.catalog, key)) ?? systemRange.range.start;
-    const area = layer.areas.find(({ owned }) => hasToken(owned, token))!;
+    const token = key && ringTokenOfKey(state.catalog, key);
+    const area = layer.areas.find(({ keys, owned }) =>
+      token === undefined ? keys.shard === catalogShardId : hasToken(owned, token),
+    )!;
     const page = pages.get(area)!;
     page.records.push(record);
     page.bytes += record.detail!.length;

@@ -44,7 +44,7 @@ import {
 } from '@themisdb/storage/format';
 import { IndexStatisticsCache } from '@themisdb/storage/indexes';
 import { moved } from '@themisdb/storage/participant';
-import { keyTokensIn, type Home, type SoleOwner } from '@themisdb/sharding';
+import { keyTokensIn, type Home, type TokenRange } from '@themisdb/sharding';
 
 const heartbeatMs = 5000;
 const congestedMs = 50;
@@ -52,6 +52,12 @@ const congestedMs = 50;
 const filterBytesMax = 32 * 2 ** 20;
 
 type FileSource = Pick<RunWriter, 'bytes' | 'finish'>;
+
+/** A shard on which a layer needs an area, and the ring range that it must own, if any. */
+export interface LayerShard {
+  readonly shard: number;
+  readonly range?: TokenRange;
+}
 
 export interface StagingDeps {
   readonly env: Env;
@@ -254,14 +260,14 @@ export class StagedLayer {
   }
 
   /**
-   * @param only The ring ranges to which all entries belong, with their expected owners. Default: the whole ring.
+   * @param only The shards to which all entries belong. Default: all.
    * @throws WRITE_CONFLICT if this node does not know all shards yet.
    */
   static async open(
     deps: StagingDeps,
     collectionId: number,
     home: Home,
-    only?: readonly SoleOwner[],
+    only?: readonly LayerShard[],
   ): Promise<StagedLayer> {
     const areas: AreaClient[] = [];
     const shards = new Set(only?.map(({ shard }) => shard) ?? deps.shards.keys());
@@ -282,8 +288,8 @@ export class StagedLayer {
     });
   }
 
-  /** Whether the layer has an area on each shard of some ranges, or by default of the whole ring. */
-  reaches(only: readonly SoleOwner[] | undefined): boolean {
+  /** Whether the layer has an area on some shards, or by default on those of the whole ring. */
+  reaches(only: readonly LayerShard[] | undefined): boolean {
     return ownAll(this.areas, only);
   }
 
@@ -409,9 +415,13 @@ export class StagedLayer {
   }
 }
 
-function ownAll(areas: readonly AreaClient[], only: readonly SoleOwner[] | undefined): boolean {
-  return coversRanges(
-    areas.flatMap(({ owned }) => owned),
-    only?.map(({ range }) => range) ?? wholeRing,
+function ownAll(areas: readonly AreaClient[], only: readonly LayerShard[] | undefined): boolean {
+  const wanted = only?.flatMap(({ range }) => range ?? []) ?? wholeRing;
+  return (
+    (only ?? []).every(({ shard }) => areas.some(({ keys }) => keys.shard === shard)) &&
+    coversRanges(
+      areas.flatMap(({ owned }) => owned),
+      wanted,
+    )
   );
 }

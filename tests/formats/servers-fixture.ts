@@ -4,8 +4,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ThemisClient } from '@themisdb/client';
-import { untilSuccess } from '@themisdb/testing/until';
+import type { JobSummary } from '@themisdb/protocol';
+import { until, untilSuccess } from '@themisdb/testing/until';
 import { expect, onTestFinished, test } from 'vitest';
+import { filesWith } from '../../packages/server/src/testing/files-with.ts';
 import { root } from './builds.ts';
 import { retentionMs, sourceOf } from './fill.ts';
 import {
@@ -122,6 +124,30 @@ export function testStoredData(copy: () => Promise<Stored>): void {
     expect(await plan()).toContain('single shard');
     await expectContents(cluster, filled.cluster, clientType);
   });
+
+  test.each(['single', 'cluster'] as const)(
+    'a column of its %s is encrypted, and the plaintext is purged',
+    async (kind) => {
+      const { site } = await copy();
+      const database = site[kind](root);
+      const plaintext = 'walking route';
+      const copies = (): string[] =>
+        database.servers.flatMap(({ dataFolder }) => filesWith(dataFolder, plaintext));
+      await database.start();
+      const client = database.client();
+      await untilSuccess(() => client.sql('DROP INDEX places_to_tsvector_idx'));
+      expect(copies()).not.toEqual([]);
+      await client.sql(`ALTER TABLE places SET (encryption = '{"fields": {"body": []}}')`);
+      await until(
+        () => client.request<{ jobs: JobSummary[] }>('GET', '/api/admin/jobs'),
+        ({ jobs }) => jobs.some(({ type, state }) => type === 'purge' && state === 'done'),
+        { pauseMs: 500 },
+      );
+      expect(copies()).toEqual([]);
+      const { rows } = await client.sql('SELECT body FROM places WHERE id = 7');
+      expect(rows).toEqual([{ body: `${plaintext}7` }]);
+    },
+  );
 
   test.each(['scheduled', 'downloaded'])('its %s backup is restored', async (kind) => {
     const { site, filled, clientType } = await copy();

@@ -1,4 +1,5 @@
 import { retentionNowMs, utf8Decode, type Value, TimeSlice } from '@themisdb/base';
+import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
 import { idempotencyTag, keyText, rangeOf, space } from '../format/keys.ts';
 import { hasToken } from '../format/owned-ranges.ts';
@@ -24,6 +25,9 @@ export async function redactResponses(
   { untilMs, redact }: Redaction,
   isLeading: boolean,
 ): Promise<number | undefined> {
+  // The next checkpoint deletes an expired record. After a long stop, the retention clock is far behind the timestamps.
+  const hasExpired = ({ expires }: { readonly expires: Timestamp }): boolean =>
+    msOfTimestamp(expires) < retentionNowMs(env.clock);
   const slice = TimeSlice.background(env);
   let waitMs: number | undefined;
   for await (const batch of engine.scan(rangeOf(keys.whole(space.dedup)))) {
@@ -32,9 +36,7 @@ export async function redactResponses(
       if (key[5] === idempotencyTag.expiry) return [];
       const record = decodeIdempotencyRecord(value);
       const writtenMs = msOfTimestamp(record.timestamp);
-      // The next checkpoint deletes an expired record.
-      if (writtenMs > untilMs || msOfTimestamp(record.expires) < retentionNowMs(env.clock))
-        return [];
+      if (writtenMs > untilMs || hasExpired(record)) return [];
       const body = redact(
         utf8Decode(key.subarray(periodOfKey(key) === undefined ? 14 : 18)),
         record.body,
@@ -55,8 +57,7 @@ export async function redactResponses(
         // A record that has expired or moved since the scan must not come back.
         const kept = due.filter(
           ({ key, record }) =>
-            record.expires > timestamp &&
-            (owned === undefined || hasToken(owned, tokenOfKey(key)!)),
+            !hasExpired(record) && (owned === undefined || hasToken(owned, tokenOfKey(key)!)),
         );
         for (const { key, record } of kept) command.put(key, encodeIdempotencyRecord(record));
         return {

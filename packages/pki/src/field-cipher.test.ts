@@ -55,3 +55,11 @@ test('an invalid key is reported with its line number', () => {
   expect(RootKeys.parse(`${keys[0]}\n\nsecret\n`)).toMatch(/line 3 is not a key/);
   expect(RootKeys.parse(Buffer.alloc(16).toString('base64'))).toMatch(/line 1 is not a key/);
 });
+
+test('no nonce is used twice', () => {
+  const cipher = cipherOf(keys[0]!);
+  const nonces = Array.from({ length: 1000 }, () =>
+    Buffer.from(cipher.encrypt(location, text), 'base64url').toString('hex', 1, 25),
+  );
+  expect(new Set(nonces).size).toBe(1000);
+});

@@ -65,7 +65,7 @@ export class FieldCipher {
   /** Returns the key version, nonce, ciphertext and authentication tag, encoded as base64url. */
   encrypt(location: FieldLocation, text: Uint8Array): string {
     const version = this.#keys.length;
-    const nonce = randomBytes(nonceBytes);
+    const nonce = nextNonce();
     const key = this.#key(version, 'data', location.collection);
     const sealed = encrypt(key, nonce, { text, context: contextOf(location) });
     return Buffer.concat([Uint8Array.of(version), nonce, sealed]).toString('base64url');
@@ -118,4 +118,15 @@ export class FieldCipher {
  */
 function contextOf({ collection, entity, field }: FieldLocation): Uint8Array {
   return Buffer.from(`${collection}\0${entity}\0${field}`);
+}
+
+const noncesPerDraw = 256;
+let unusedNonces: Uint8Array = new Uint8Array();
+
+/** A call of the random generator costs about as much as encrypting a short value, so it serves many. */
+function nextNonce(): Uint8Array {
+  if (unusedNonces.length === 0) unusedNonces = randomBytes(noncesPerDraw * nonceBytes);
+  const nonce = unusedNonces.subarray(0, nonceBytes);
+  unusedNonces = unusedNonces.subarray(nonceBytes);
+  return nonce;
 }

@@ -1,4 +1,4 @@
-import { createCipheriv, createDecipheriv } from 'node:crypto';
+import { createCipheriv, createDecipheriv, type Cipher } from 'node:crypto';
 
 /**
  * XAES-256-GCM (C2SP) is AES-256-GCM with 24-byte nonces, which are long enough to be chosen at random
@@ -42,8 +42,7 @@ export function decrypt(
  * 800-108r1).
  */
 function keyFor(key: Uint8Array, nonce: Uint8Array): Uint8Array {
-  const aes = createCipheriv('aes-256-ecb', key, null).setAutoPadding(false);
-  const mask = doubled(aes.update(new Uint8Array(16)));
+  const { aes, mask } = cmacOf(key);
   const blocks = new Uint8Array(32);
   for (const [n, at] of [0, 16].entries()) {
     blocks.set([0, n + 1, 0x58, 0], at);
@@ -51,6 +50,23 @@ function keyFor(key: Uint8Array, nonce: Uint8Array): Uint8Array {
     for (let i = 0; i < 16; i++) blocks[at + i]! ^= mask[i]!;
   }
   return aes.update(blocks);
+}
+
+interface Cmac {
+  readonly aes: Cipher;
+  readonly mask: Uint8Array;
+}
+
+const cmacs = new WeakMap<Uint8Array, Cmac>();
+
+/** Creating a cipher costs far more than using it, and in ECB mode it keeps no state between whole blocks. */
+function cmacOf(key: Uint8Array): Cmac {
+  let cmac = cmacs.get(key);
+  if (cmac === undefined) {
+    const aes = createCipheriv('aes-256-ecb', key, null).setAutoPadding(false);
+    cmacs.set(key, (cmac = { aes, mask: doubled(aes.update(new Uint8Array(16))) }));
+  }
+  return cmac;
 }
 
 /** Multiplies by two in GF(2^128). */

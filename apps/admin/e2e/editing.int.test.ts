@@ -261,6 +261,22 @@ describe('editing and querying on a cluster with users', needsChromium, () => {
     expect(await page.locator('.main').innerText()).not.toContain('clinic-');
   });
 
+  test('Audit says who has read a row, and Tenants shows the limits', async () => {
+    await it.client.sql(`CREATE TABLE patients (id int PRIMARY KEY) WITH (audit);
+      INSERT INTO patients VALUES (1), (2); ALTER DATABASE demo disk_limit '1TB' CONNECTION LIMIT 77`);
+    await it.client.sql('SELECT * FROM patients WHERE id = 2');
+    const page = await open('/audit');
+    await page.getByPlaceholder('Only the namespace').fill('demo');
+    await page.getByPlaceholder('Who read the key').pressSequentially('2\n');
+    await expect
+      .poll(() => page.locator('tbody tr').allTextContents())
+      .toEqual([expect.stringMatching(/ROWS_READ.*demo\/patients · 1 row/)]);
+    await inspect(page, 'audit-rows');
+    await link(page, 'Tenants').click();
+    await page.getByRole('row', { name: /demo.*0 of 77/ }).waitFor();
+    await inspect(page, 'tenants-limits');
+  });
+
   test('Back restores the search of Audit', async () => {
     const page = await open('/audit');
     const search = page.getByPlaceholder('Name or path');

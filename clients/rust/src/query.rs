@@ -38,6 +38,10 @@ impl Query {
         }
     }
 
+    pub(crate) fn with_text(self, text: String) -> Self {
+        Self { text, ..self }
+    }
+
     /// Binds a value to the parameter `@name`. Use the name `"@name"` for the collection parameter
     /// `@@name`.
     pub fn bind<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {

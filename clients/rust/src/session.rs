@@ -15,6 +15,7 @@ use crate::caller::{Call, Caller, TransactionHandle};
 use crate::collection::Collection;
 use crate::graph::{ShortestPaths, Traversal};
 use crate::query::Query;
+use crate::query_builder::QueryBuilder;
 use crate::routes::Placement;
 use crate::search::Search;
 use crate::series::{Series, SeriesColumns, SeriesRead};
@@ -185,6 +186,11 @@ impl Session {
     /// ```
     pub fn query(&self, text: &str) -> Query {
         Query::new(self.clone(), text)
+    }
+
+    /// Starts building a query over a collection.
+    pub fn from(&self, collection: &str) -> QueryBuilder {
+        QueryBuilder::new(self.query(""), collection)
     }
 
     /// Finds the vertices that are reachable from a start vertex.

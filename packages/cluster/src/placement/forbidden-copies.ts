@@ -56,7 +56,8 @@ export function forbiddenCopiesAfter({
   const barred = barredIn(seen, shard, map.rangesOf(shard));
   if (barred === undefined) return known;
   if (barred.length > 0) {
-    if (known === undefined && catalog.lookupEverywhere(byHome, wholeHome).length === 0) return undefined;
+    if (known === undefined && catalog.lookupEverywhere(byHome, wholeHome).length === 0)
+      return undefined;
     const nodes = [...new Set([...(known?.nodes ?? []), ...barred])];
     return known?.purge === undefined && known?.nodes.length === nodes.length ? known : { nodes };
   }

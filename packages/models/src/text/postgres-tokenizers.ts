@@ -93,6 +93,16 @@ export interface TermRank {
   readonly shares: RankShares | undefined;
 }
 
+/** The occurrences that `to_tsvector` keeps of ascending positions. */
+function plainOccurrencesOf(positions: readonly number[]): number[] {
+  const found: number[] = [];
+  for (let i = 0; i < Math.min(positions.length, repeatsMax); i++) {
+    const occurrence = occurrenceAt(positions[i]!);
+    if (occurrence !== found.at(-1)) found.push(occurrence);
+  }
+  return found;
+}
+
 /** `ts_rank` or `ts_rank_cd`. The planner has made sure that the positions suffice. */
 export function termRankOf(call: RankCall, { hasWeights }: Tokenizer): TermRank {
   const rank = positionalRankOf(call, hasWeights === true);
@@ -100,7 +110,7 @@ export function termRankOf(call: RankCall, { hasWeights }: Tokenizer): TermRank 
   const occurrencesOf = (positions: readonly number[]): number[] =>
     hasWeights === true
       ? (positions[0] === 0 ? [] : positions).map((at) => occurrenceAt(at >> 2, at & 3))
-      : [...new Set(positions.slice(0, repeatsMax).map((at) => occurrenceAt(at)))];
+      : plainOccurrencesOf(positions);
   const { shares } = rank;
   return {
     tests: rank.terms.map(testOf),

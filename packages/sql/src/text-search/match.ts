@@ -43,10 +43,13 @@ export function occurrencesOf(
   lexemes: Lexemes,
   context: SqlContext,
 ): Occurrence[][] {
-  const names = term.isPrefix ? [...lexemes.keys()] : [term.lexeme];
-  const found = names
-    .filter((name) => acceptsLexeme(term, name) && lexemes.has(name))
-    .map((name) => lexemes.get(name)!);
+  if (!term.isPrefix) {
+    const own = lexemes.get(term.lexeme);
+    spend(context, 2 + 8 * (own?.length ?? 0));
+    return own === undefined ? [] : [own];
+  }
+  const names = [...lexemes.keys()];
+  const found = names.filter((name) => acceptsLexeme(term, name)).map((name) => lexemes.get(name)!);
   spend(
     context,
     found.reduce((sum, { length }) => sum + 8 * length, 2 * names.length),

@@ -86,7 +86,7 @@ function byProximity(terms: readonly QueryTerm[], { lexemes, weigh, context }: R
       each.length === 0 ? unplaced : each,
     );
     for (const own of found) for (const other of earlier) addPairs(own, other);
-    earlier.push(...found.slice(-1));
+    if (found.length > 0) earlier.push(found.at(-1)!);
   }
   return rank ?? fround(1e-20);
 }
@@ -176,6 +176,20 @@ export function rankOf(
   return rankOfLexemes(usesCovers, query, lexemes, weights, flags, context);
 }
 
+/** A search ranks all its matches by the same query. */
+const distinctTerms = new WeakMap<QueryNode, readonly QueryTerm[]>();
+
+function distinctTermsOf(query: QueryNode): readonly QueryTerm[] {
+  let terms = distinctTerms.get(query);
+  if (terms === undefined) {
+    terms = termsOf(query)
+      .sort((a, b) => compareStrings(a.lexeme, b.lexeme))
+      .filter(({ lexeme }, i, all) => lexeme !== all[i - 1]?.lexeme);
+    distinctTerms.set(query, terms);
+  }
+  return terms;
+}
+
 function rankOfLexemes(
   usesCovers: boolean,
   query: QueryNode,
@@ -191,9 +205,7 @@ function rankOfLexemes(
     context,
     weigh: (each: Occurrence) => weights[weightOf(each)]!,
   };
-  const terms = termsOf(query)
-    .sort((a, b) => compareStrings(a.lexeme, b.lexeme))
-    .filter(({ lexeme }, i, all) => lexeme !== all[i - 1]?.lexeme);
+  const terms = distinctTermsOf(query);
   let rank = usesCovers
     ? byCovers(ranking, (flags & 4) !== 0)
     : usesProximity(query, terms.length)
@@ -297,6 +309,8 @@ function compileRank(
     flags === 0 &&
     widest.length === terms.length &&
     !usesProximity(query, terms.length);
+  // Otherwise the lexemes are only looked up.
+  const needsOrder = isByFrequency || usesCovers || terms.some(({ isPrefix }) => isPrefix);
   const weigh = (each: Occurrence): number => weights[weightOf(each)]!;
   // Near the least float4, a sum is no longer proportional.
   const hasShares =
@@ -314,7 +328,9 @@ function compileRank(
     of(found, vectorLength) {
       if (vectorLength === 0) return 0;
       const lexemes =
-        found.size > 1 ? new Map([...found].sort(([a], [b]) => compareStrings(a, b))) : found;
+        needsOrder && found.size > 1
+          ? new Map([...found].sort(([a], [b]) => compareStrings(a, b)))
+          : found;
       return isByFrequency
         ? shares.rankOf(Array.from(lexemes.values(), (each) => shareOf(each, weigh)))
         : rankOfLexemes(

@@ -48,14 +48,14 @@ const limits: Readonly<Record<string, Counts>> = {
   },
   'read through pg': { 'heap kB': 18, 'old bytes': 600 },
   'read through pg with literals': { 'heap kB': 20, 'old bytes': 600 },
-  'read through SDK': { 'heap kB': 58, 'old bytes': 600 },
-  'read through HTTP': { 'heap kB': 64, 'old bytes': 600 },
+  'read through SDK': { 'heap kB': 42, 'old bytes': 600 },
+  'read through HTTP': { 'heap kB': 44, 'old bytes': 600 },
   'read through GraphQL': { 'heap kB': 54, 'old bytes': 600 },
   'read through gRPC': { 'heap kB': 90, 'old bytes': 600 },
-  'read through db.sql': { 'heap kB': 44, 'old bytes': 600, calls: 1600 },
-  'row of a long result': { 'heap kB': 2.1, calls: 270 },
-  'update in a loop': { 'heap kB': 30, calls: 1900 },
-  'row of a batch': { 'heap kB': 31, calls: 2200 },
+  'read through db.sql': { 'heap kB': 24, 'old bytes': 600, calls: 1200 },
+  'row of a long result': { 'heap kB': 1.4, calls: 180 },
+  'update in a loop': { 'heap kB': 30, calls: 1750 },
+  'row of a batch': { 'heap kB': 23, calls: 2050 },
 };
 
 /**

@@ -1,17 +1,16 @@
 // What an unchanged SQL application gets from more machines, if a load balancer spreads its connections evenly.
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import pg from 'pg';
-import { familyCpuSeconds, threadCpuMs } from '../../../harness/cpu-time.ts';
 import { median, sum } from '../../../harness/percentiles.ts';
 import { psql, sqlUrlOf } from '../../../harness/programs.ts';
 import { startThemisCluster, type ThemisCluster } from '../../../harness/themis-cluster.ts';
 import { ours, type Context, type Result, type Workload } from '../../../harness/workload.ts';
 import { mustStartPostgres } from '../../../peers/postgres.ts';
-import { metrics } from '../../cost/meters.ts';
+import { metrics, probeFlags } from '../../cost/meters.ts';
 import { recordApplication, type RecordedApplication } from '../applications/recording.ts';
 import { applications, install } from '../applications/schemas.ts';
 import { geometricMean } from '../compare-queries.ts';
+import { connectTo, Load, type Costs, type Server } from './load.ts';
 import {
   addShardKeys,
   createTables,
@@ -47,19 +46,12 @@ const nameOf = ({ nodes, shards, tables }: Layout): string =>
 const countedNodesMax = 5;
 /** Counting holds messages for a long time, and a node that suspects its peers sends further ones. */
 const countingElectionMs = 5000;
-/** The clients of a lookup are shared by all nodes. For other requests, each node has `--clients`, as a busy machine would. */
-const lookupClients = 64;
-const warmUpPasses = 2;
+const peerWarmUp = 1;
 
-interface Server {
-  readonly url: string;
-  readonly pid: number;
+interface Measured {
+  readonly time: Costs;
+  readonly calls: Costs;
 }
-
-/** The CPU time of each server for one request, in µs: that of all its threads, and that of its event loop. */
-type Cost = Readonly<Record<'all' | 'loop', readonly number[]>>;
-/** By the name of the request. */
-type Costs = ReadonlyMap<string, Cost>;
 
 export const clusterSql: Workload = {
   name: 'cluster-sql',
@@ -85,7 +77,8 @@ function start(
     ...(tables === 'divided' && { 'cluster.wholeBytesMax': 0 }),
     ...(hasProxies && { 'cluster.electionMs': countingElectionMs }),
   };
-  return startThemisCluster(context, nodes, { shards, settings, hasProxies });
+  const nodeFlagsOf = (): string[] => probeFlags(context.folder);
+  return startThemisCluster(context, nodes, { shards, settings, hasProxies, nodeFlagsOf });
 }
 
 async function* counts(layout: Layout, context: Context): AsyncGenerator<Result> {
@@ -151,7 +144,7 @@ async function syncsOf(
 async function* costs(wanted: readonly Layout[], context: Context): AsyncGenerator<Result> {
   await install(join(context.inputs, 'applications'));
   const { application, peerCosts } = await measurePostgres(context);
-  let lone: Costs | undefined;
+  let lone: Measured | undefined;
   for (const layout of wanted) {
     const cluster = await start(layout, context);
     try {
@@ -161,7 +154,10 @@ async function* costs(wanted: readonly Layout[], context: Context): AsyncGenerat
       await createTables(url, layout.nodes * context.clients);
       if (isKeyed) await addShardKeys(url);
       const requests = isKeyed ? warehouseTransactions : requestsOf(application);
-      const measured = await measure(requests, context, servers, () => servers);
+      const load = new Load(servers, context);
+      const time = await load.time(requests, context.warmUp);
+      // Counting turns the optimizer off, so it comes last.
+      const measured = { time, calls: await load.calls(requests) };
       if (layout.nodes === 1) lone = measured;
       yield* resultsOf(layout, measured, lone, peerCosts.get(layout.nodes));
     } finally {
@@ -172,33 +168,34 @@ async function* costs(wanted: readonly Layout[], context: Context): AsyncGenerat
 
 function* resultsOf(
   layout: Layout,
-  measured: Costs,
-  lone: Costs | undefined,
+  measured: Measured,
+  lone: Measured | undefined,
   peer: Costs | undefined,
 ): Generator<Result> {
   const on = `on ${nameOf(layout)}`;
-  for (const [name, { all }] of measured) {
+  for (const [name, cost] of measured.time) {
     const what = `${name} ${on}: CPU time of all nodes`;
-    yield ours(what, sum(all), 'µs');
-    if (peer) yield { system: 'PostgreSQL', what, value: sum(peer.get(name)!.all), unit: 'µs' };
+    yield ours(what, sum(cost), 'µs');
+    if (peer) yield { system: 'PostgreSQL', what, value: sum(peer.get(name)!), unit: 'µs' };
   }
   if (lone === undefined || layout.nodes === 1) return;
-  // The busiest node limits a cluster in which each node has a machine of its own.
-  const capacityOf = (name: string, threads: keyof Cost): number =>
-    lone.get(name)![threads][0]! / Math.max(...measured.get(name)![threads]);
-  const written = transactions.filter(({ name }) => measured.has(name));
-  for (const [threads, what] of [
-    ['all', 'computed capacity'],
-    ['loop', 'capacity of the event loops'],
+  const written = transactions.filter(({ name }) => measured.time.has(name));
+  for (const [measure, capacity, total] of [
+    ['time', 'computed capacity', 'CPU time'],
+    ['calls', 'capacity by calls', 'calls'],
   ] as const) {
-    for (const name of measured.keys())
-      yield ours(`${name} ${on}: ${what} over one node`, capacityOf(name, threads), 'score');
-    const mean = geometricMean(written.map(({ name }) => capacityOf(name, threads)));
-    yield ours(`transactions ${on}: ${what} over one node`, mean, 'score');
+    const [costs, loneCosts] = [measured[measure], lone[measure]];
+    // The busiest node limits a cluster in which each node has a machine of its own.
+    const capacityOf = (name: string): number =>
+      loneCosts.get(name)![0]! / Math.max(...costs.get(name)!);
+    for (const name of costs.keys())
+      yield ours(`${name} ${on}: ${capacity} over one node`, capacityOf(name), 'score');
+    const mean = geometricMean(written.map(({ name }) => capacityOf(name)));
+    yield ours(`transactions ${on}: ${capacity} over one node`, mean, 'score');
+    if (!costs.has(lookup.name)) continue;
+    const ratio = sum(costs.get(lookup.name)!) / loneCosts.get(lookup.name)![0]!;
+    yield ours(`lookup ${on}: ${total} of all nodes over one node`, ratio, '×');
   }
-  if (!measured.has(lookup.name)) return;
-  const lookupRatio = sum(measured.get(lookup.name)!.all) / lone.get(lookup.name)!.all[0]!;
-  yield ours(`lookup ${on}: CPU time of all nodes over one node`, lookupRatio, '×');
 }
 
 function requestsOf({ statements }: RecordedApplication): Request[] {
@@ -216,8 +213,7 @@ async function measurePostgres(
     if (context.noPostgres) return { application, peerCosts };
     await createTables(primary.url, context.clients);
     const requests = requestsOf(application);
-    const options = { ...context, warmUp: 1 };
-    peerCosts.set(1, await measure(requests, options, [primary], () => [primary]));
+    peerCosts.set(1, await new Load([primary], context).time(requests, peerWarmUp));
     const servers = [primary, await primary.addStandby(), await primary.addStandby()];
     await psql(
       primary.url,
@@ -226,86 +222,9 @@ async function measurePostgres(
       'SELECT pg_reload_conf()',
     );
     const targetsOf = ({ isWrite }: Request): Server[] => (isWrite ? [primary] : servers);
-    peerCosts.set(3, await measure(requests, options, servers, targetsOf));
+    peerCosts.set(3, await new Load(servers, context, targetsOf).time(requests, peerWarmUp));
     return { application, peerCosts };
   } finally {
     await primary.stop();
   }
-}
-
-async function measure(
-  requests: readonly Request[],
-  { clients, warmUp, seconds }: Context,
-  servers: readonly Server[],
-  targetsOf: (request: Request) => readonly Server[],
-): Promise<Costs> {
-  const measured = new Map<string, Cost>();
-  const cpuSeconds = (): Cost => ({
-    all: servers.map(({ pid }) => familyCpuSeconds(pid)),
-    loop: servers.map(({ pid }) => threadCpuMs(pid, pid) / 1000),
-  });
-  const sent = new Map<Request, number>();
-  /** Runs until the busiest server has used so much CPU time, so that each is as warm as a lone one. */
-  const run = async (request: Request, budgetSeconds: number): Promise<Cost> => {
-    const urls = targetsOf(request).map(({ url }) => url);
-    const connections = await connectTo(
-      urls,
-      request === lookup ? lookupClients : clients * urls.length,
-    );
-    try {
-      const earlier = sent.get(request) ?? 0;
-      // The first request of a connection prepares its statements.
-      await Promise.all(connections.map((each, client) => request.send(each, client, earlier)));
-      const first = earlier + 1;
-      const before = cpuSeconds();
-      const isSpent = (): boolean =>
-        cpuSeconds().all.some((each, i) => each - before.all[i]! >= budgetSeconds);
-      const count = await sendEvenly(request, connections, first, isSpent);
-      sent.set(request, first + count);
-      await sleep(300);
-      const after = cpuSeconds();
-      const micros = (threads: keyof Cost): number[] =>
-        after[threads].map(
-          (each, i) => (1e6 * (each - before[threads][i]!)) / (count * connections.length),
-        );
-      return { all: micros('all'), loop: micros('loop') };
-    } finally {
-      await Promise.all(connections.map((each) => each.end()));
-    }
-  };
-  // Each kind of request warms code that the others use, and invalidates some that was compiled for them.
-  for (let pass = 0; pass < warmUpPasses; pass++)
-    for (const request of requests) await run(request, warmUp / warmUpPasses);
-  for (const request of requests) measured.set(request.name, await run(request, seconds));
-  return measured;
-}
-
-/** Sends equally many requests on each connection, although some nodes answer sooner. Returns that number. */
-async function sendEvenly(
-  request: Request,
-  connections: readonly pg.Client[],
-  first: number,
-  isDone: () => boolean,
-): Promise<number> {
-  const perRound = request === lookup ? 50 : 5;
-  let count = 0;
-  for (; !isDone(); count += perRound) {
-    const from = first + count;
-    await Promise.all(
-      connections.map(async (connection, client) => {
-        for (let n = from; n < from + perRound; n++) await request.send(connection, client, n);
-      }),
-    );
-  }
-  return count;
-}
-
-function connectTo(urls: readonly string[], count: number): Promise<pg.Client[]> {
-  return Promise.all(
-    Array.from({ length: count }, async (_, n) => {
-      const connection = new pg.Client(urls[n % urls.length]);
-      await connection.connect();
-      return connection;
-    }),
-  );
 }

@@ -58,8 +58,8 @@ export class AuditedReader implements TableReader {
     return andThen(this.#inner.get(uuid), (record) => this.#reported(record));
   }
 
-  getMany(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]> {
-    return andThen(this.#inner.getMany(names), (all) => all.map((each) => this.#reported(each)));
+  getMany(...given: Parameters<TableReader['getMany']>): Awaitable<(StoredRecord | undefined)[]> {
+    return andThen(this.#inner.getMany(...given), (all) => all.map((each) => this.#reported(each)));
   }
 
   fetch(entry: IndexEntry): Awaitable<StoredRecord | undefined> {

@@ -1,4 +1,5 @@
 import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { silentLog, ThemisError, type LogLevel } from '@themisdb/base';
 import { unrestricted, isAllowed } from '@themisdb/database';
 import { errorCatalog, themisError, type ErrorCode } from '@themisdb/protocol';

@@ -28,10 +28,7 @@ const restFactor = 20;
 const tombstoneBytesMax = 128;
 
 /** A tenant that has deleted rows must not have to wait for a compaction. They are taken to be of average size. */
-function deadBytesOf(
-  now: Omit<TableSample, 'deadBytes'>,
-  before: TableSample | undefined,
-): number {
+function deadBytesOf(now: Omit<TableSample, 'deadBytes'>, before: TableSample | undefined): number {
   if (before === undefined) return 0;
   if (now.rows === 0) return now.storedBytes;
   const removed = Math.max(0, before.rows - now.rows);

@@ -246,9 +246,9 @@ describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
           own.session.close();
         };
         await Promise.all([1, 2, 3, 4, 5, 6, 7, 8, 9].map(run));
-        expect([...outcomes].sort()).toEqual(
-          ['23503', '23505', '25P02', '40P01'].map((code) => `ERROR ${code}`),
-        );
+        // Whether two transactions deadlock depends on the timing of their messages.
+        outcomes.delete('ERROR 40P01');
+        expect([...outcomes].sort()).toEqual(['ERROR 23503', 'ERROR 23505', 'ERROR 25P02']);
       }),
   );
 

@@ -9,7 +9,7 @@ async function lengthsOf(
   seed: number,
 ): Promise<number[]> {
   const keys = sizes.map((_, i) => Uint8Array.of(i >> 8, i & 255));
-  const rows = new Map(
+  const rows = new Map<Uint8Array, Uint8Array | undefined>(
     keys.map((key, i) => [key, sizes[i] ? new Uint8Array(sizes[i]) : undefined]),
   );
   const values = await readBounded(keys, bytesMax, new Prng(seed), (part) =>

@@ -1,7 +1,7 @@
 // `.ci/run`: runs the steps that lib/ci-plan.mjs chooses. A failed step does not stop the others, except for the setup.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -156,6 +156,13 @@ async function setup() {
   return built;
 }
 
+/** Runs the README's command, without the files that a later step runs with more effort. */
+function npmTest() {
+  const list = join(runtimesFolder, 'test-files.txt');
+  writeFileSync(list, files.test.join('\n'));
+  return run('test', ['npm', 'test', '--', '--files-from', list]);
+}
+
 async function sdks() {
   await rustCompiled;
   const lintRust = ['node', 'scripts/lint-all.mjs', '--strict', 'rust'];
@@ -168,7 +175,7 @@ async function sdks() {
 const steps = {
   setup,
   lint: () => run('lint', ['node', 'scripts/lint-all.mjs', '--strict', '--skip', 'rust']),
-  test: () => vitest('test', tiers.quick),
+  test: npmTest,
   search: () => vitest('search', tiers.search),
   // Installs and uses the packed package on the oldest supported Node.js, and under tsx, Bun and Deno.
   package: () =>

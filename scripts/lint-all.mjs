@@ -1,11 +1,20 @@
 // `npm run lint:all [-- CHECK …] [--skip CHECK] [--write] [--strict]`: checks formatting and runs the
 // linters of all languages. `--write` reformats files instead of checking their format. A check whose
 // toolchain is missing is skipped, or fails with `--strict`. Linters are installed on first use.
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { lintScripts } from './lib/lint-scripts.mjs';
 import { checkNode, install, root } from './lib/prepare.mjs';
-import { isAvailable, pythonWith, runIn, sourceFiles, toolsFolder } from './lib/tools.mjs';
+import {
+  condaProgram,
+  isAvailable,
+  ruff,
+  runIn,
+  sourceFiles,
+  toolsFolder,
+  venvPython,
+} from './lib/tools.mjs';
 
 const javaFormatVersion = '2.0.0';
 const actionlintVersion = '1.7.12';
@@ -22,12 +31,10 @@ const checkFlag = values.write ? [] : ['--check'];
 
 function lintPython() {
   const folder = 'clients/python';
-  const [ruff] = /ruff==[\d.]+/.exec(readFileSync(join(root, folder, 'pyproject.toml'), 'utf8'));
-  const python = pythonWith(ruff);
-  if (values.write) runIn(folder, python, '-m', 'ruff', 'check', '-q', '--fix', '--select', 'I');
-  runIn(folder, python, '-m', 'ruff', 'format', '--quiet', ...checkFlag);
-  runIn(folder, python, 'tools/make_sync.py', ...checkFlag);
-  runIn(folder, python, '-m', 'ruff', 'check', '--quiet');
+  if (values.write) ruff(folder, 'check', '-q', '--fix', '--select', 'I');
+  ruff(folder, 'format', '--quiet', ...checkFlag);
+  runIn(folder, venvPython, 'tools/make_sync.py', ...checkFlag);
+  ruff(folder, 'check', '--quiet');
 }
 
 function lintRust() {
@@ -68,16 +75,8 @@ function lintJava() {
   maven('--projects', 'themisdb', 'compile');
 }
 
-function lintWorkflows() {
-  if (isAvailable('actionlint', '--version')) return runIn('.', 'actionlint');
-  const prefix = join(toolsFolder, `actionlint-${actionlintVersion}`);
-  const actionlint = join(prefix, 'bin/actionlint');
-  if (!existsSync(actionlint)) {
-    const options = ['--yes', '--quiet', '--prefix', prefix, '--channel', 'conda-forge'];
-    runIn('.', 'micromamba', 'create', ...options, `actionlint=${actionlintVersion}`);
-  }
-  runIn('.', actionlint);
-}
+const hasProgram = (name) => [name, 'micromamba'].some((tool) => isAvailable(tool, '--version'));
+const hasPython = () => isAvailable('python3', '-c', 'import ensurepip');
 
 const checks = {
   prettier: { run: () => runIn('.', 'npm', 'run', '-s', values.write ? 'format' : 'format:check') },
@@ -91,7 +90,7 @@ const checks = {
   oxlint: { run: () => runIn('.', 'npm', 'run', '-s', 'lint') },
   knip: { run: () => runIn('.', 'npx', 'knip', '--no-progress', '--no-config-hints') },
   python: {
-    needs: ['Python with venv', () => isAvailable('python3', '-c', 'import ensurepip')],
+    needs: ['Python with venv', hasPython],
     run: lintPython,
   },
   rust: {
@@ -99,12 +98,16 @@ const checks = {
     run: lintRust,
   },
   java: { needs: ['a JDK and Maven', () => isAvailable('mvn', '--version')], run: lintJava },
-  workflows: {
+  scripts: {
     needs: [
-      'actionlint or micromamba',
-      () => ['actionlint', 'micromamba'].some((tool) => isAvailable(tool, '--version')),
+      'Python with venv, and shellcheck or micromamba',
+      () => hasPython() && hasProgram('shellcheck'),
     ],
-    run: lintWorkflows,
+    run: lintScripts,
+  },
+  workflows: {
+    needs: ['actionlint or micromamba', () => hasProgram('actionlint')],
+    run: () => runIn('.', condaProgram('actionlint', actionlintVersion)),
   },
 };
 

@@ -1,9 +1,10 @@
 // `npm test` and `npm run test:TIER`: builds, and runs one of the tiers that docs/internals/testing.md describes.
-// `npm test -- PATH` runs the tests of that path in all tiers. `--effort NAME` overrides the effort of a tier, and
-// other arguments go to vitest.
+// `npm test -- PATH` runs the tests of that path in all tiers. `--effort NAME` overrides the effort of a tier,
+// `--files-from FILE` replaces the files of `npm test` by those on its lines, and other arguments go to vitest.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { relative, resolve, sep } from 'node:path';
 import { build, buildConsole, checkNode, install, root, run } from './lib/prepare.mjs';
@@ -19,6 +20,7 @@ import { tiers, vitestCommand } from './lib/vitest.mjs';
 
 const [command, ...args] = process.argv.slice(2);
 const givenEffort = takeOption('--effort');
+const listFile = takeOption('--files-from');
 const minutes = takeOption('--minutes');
 const processors = String(availableParallelism());
 const failures = [];
@@ -76,6 +78,7 @@ async function testPaths(paths, effort) {
 }
 
 async function quick() {
+  if (listFile !== undefined) return vitest('quick', readFileSync(listFile, 'utf8').split('\n'));
   const paths = await givenPaths();
   if (paths.length > 0) return testPaths(paths);
   await vitest('quick', quickFiles);

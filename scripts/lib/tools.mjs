@@ -1,6 +1,6 @@
 // Helpers for scripts that run the toolchains of other languages.
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root, run, spawnTool } from './prepare.mjs';
 
@@ -19,13 +19,48 @@ export function runIn(folder, command, ...args) {
   throw new Error(`${[command, ...args].slice(0, 6).join(' ')} failed (exit code ${status})`);
 }
 
+const venv = join(toolsFolder, 'venv');
+export const venvPython = join(
+  venv,
+  process.platform === 'win32' ? 'Scripts/python.exe' : 'bin/python',
+);
+
 /** Installs Python packages into a cached virtual environment, and returns its interpreter. */
 export function pythonWith(...requirements) {
-  const venv = join(toolsFolder, 'venv');
-  const python = join(venv, process.platform === 'win32' ? 'Scripts/python.exe' : 'bin/python');
-  if (!existsSync(python)) runIn('.', 'python3', '-m', 'venv', venv);
-  runIn('.', python, '-m', 'pip', '--disable-pip-version-check', '-q', 'install', ...requirements);
-  return python;
+  if (!existsSync(venvPython)) runIn('.', 'python3', '-m', 'venv', venv);
+  runIn(
+    '.',
+    venvPython,
+    '-m',
+    'pip',
+    '--disable-pip-version-check',
+    '-q',
+    'install',
+    ...requirements,
+  );
+  return venvPython;
+}
+
+let hasRuff = false;
+
+/** Runs the version of ruff that the Python client names. */
+export function ruff(folder, ...args) {
+  const project = readFileSync(join(root, 'clients/python/pyproject.toml'), 'utf8');
+  if (!hasRuff) pythonWith(/ruff==[\d.]+/.exec(project)[0]);
+  hasRuff = true;
+  runIn(folder, venvPython, '-m', 'ruff', ...args);
+}
+
+/** Returns the command for an installed program, or else installs it from conda-forge. */
+export function condaProgram(name, version) {
+  if (isAvailable(name, '--version')) return name;
+  const prefix = join(toolsFolder, `${name}-${version}`);
+  const program = join(prefix, 'bin', name);
+  if (!existsSync(program)) {
+    const options = ['--yes', '--quiet', '--prefix', prefix, '--channel', 'conda-forge'];
+    runIn('.', 'micromamba', 'create', ...options, `${name}=${version}`);
+  }
+  return program;
 }
 
 /** The tracked and new files that match Git pathspecs, relative to the repository root. */

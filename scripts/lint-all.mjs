@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { lintScripts } from './lib/lint-scripts.mjs';
-import { checkNode, install, root } from './lib/prepare.mjs';
+import { checkNode, install } from './lib/prepare.mjs';
 import {
   condaProgram,
   isAvailable,

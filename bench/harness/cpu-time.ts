@@ -28,8 +28,7 @@ export function cpuMs(pid: number): number {
   return sum(readdirSync(`/proc/${pid}/task`).map((task) => threadCpuMs(pid, Number(task))));
 }
 
-/** The main thread has the id of its process. */
-export function threadCpuMs(pid: number, thread: number): number {
+function threadCpuMs(pid: number, thread: number): number {
   return Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8')) / 1e6;
 }
 

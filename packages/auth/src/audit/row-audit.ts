@@ -7,7 +7,7 @@
  * Keys can be personal data, and the log is never rewritten. It therefore has only their hashes under a key of the cluster.
  */
 import { hash } from 'node:crypto';
-import { isThemisError, Serial, type Env, type TimerHandle } from '@themisdb/base';
+import { isThemisError, Serial, TimeSlice, type Env, type TimerHandle } from '@themisdb/base';
 import { isAudited, shownNameOf, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import {
   backgroundWorker,
@@ -36,7 +36,7 @@ interface Group {
 }
 
 export interface RowAuditDeps {
-  readonly env: Pick<Env, 'timers' | 'log'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly audit: Pick<AuditTrail, 'record'>;
   readonly access: Pick<AuthState, 'auditKey'>;
   readonly catalog: () => Catalog;
@@ -135,6 +135,7 @@ export class RowAudit implements ReadAudit {
     const groups = this.#groups;
     this.#groups = new Map();
     const entries: AuditDetails[] = [];
+    const slice = TimeSlice.background(env);
     for (const { facts, rows } of groups.values()) {
       if (rows === undefined) entries.push({ ...facts, all_rows: true });
       for (const left = [...(rows ?? [])]; left.length > 0;) {
@@ -142,7 +143,7 @@ export class RowAudit implements ReadAudit {
           ...facts,
           rows: left.splice(-rowsPerEntry).map((row) => hashOfRow(key, row)),
         });
-        if (left.length > 0) await env.timers.yield();
+        if (slice.isOver) await slice.pause();
       }
     }
     const written = entries.map((entry) => audit.record('ROWS_READ', entry));

@@ -66,8 +66,11 @@ test.skipIf(process.platform === 'win32')(
     const copy = `cp $NODE_FOLDER/*.crt $NODE_FOLDER/*.key ${root}/node$NODE`;
     const round = (n: number, command: string, input = '') =>
       run(['replace-authorities', shop, '--round', String(n), '--copy', command], input, variables);
-    const finish = (n: number, input = '') =>
-      expect.poll(async () => (await round(n, copy, input)).code, { timeout: 60_000 }).toBe(0);
+    const finish = async (n: number, input = '') => {
+      await expect
+        .poll(async () => (await round(n, copy, input)).code, { timeout: 60_000 })
+        .toBe(0);
+    };
 
     rmSync(join(shop, 'ca'), { recursive: true });
     expect((await round(2, copy)).err).toContain('run round 1 first');

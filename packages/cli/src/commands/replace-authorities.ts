@@ -150,7 +150,7 @@ async function statesOf(
   const variables = { THEMIS_CERTS: join(replacement.path, 'admin'), ...given.variables };
   const terminal = { ...given, variables };
   const any = connect({}, terminal);
-  const { nodes: members } = await topologyOf(any).finally(() => any.close());
+  const { nodes: members } = await topologyOf(any).finally(() => void any.close());
   const nodes = replacement.nodes.filter(({ node }) => members.some(({ id }) => id === node));
   return await Promise.all(
     nodes.map(async (place) => {

@@ -144,7 +144,8 @@ export class ServerMetrics {
     watchAvailability(registry, data.shards, cluster);
     // A scrape does not wait for a store that may be down, so the next one shows the result.
     this.#probeMetadata = () => {
-      if (cluster.leadership.isLeading) cluster.manager?.probeMetadata().catch(data.env.reportBug);
+      if (cluster.leadership.isLeading)
+        void cluster.manager?.probeMetadata().catch(data.env.reportBug);
     };
     const { diskHealth } = data;
     this.#isDiskStalled = () => diskHealth.stall !== undefined;

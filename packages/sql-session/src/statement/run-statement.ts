@@ -362,6 +362,7 @@ export class StatementRunner {
   async #changeSchema(portal: Portal): Promise<void> {
     const owner = this.#owner;
     const parsed = portal.statement.parsed!;
+    for (const { text } of portal.statement.joined ?? []) await this.#observe('ddl', text);
     await owner.access.database.store.syncCatalog();
     const turn = owner.access.admit();
     if (turn !== undefined) await turn;
@@ -378,8 +379,6 @@ export class StatementRunner {
   /** An ALTER TABLE that has its transaction to itself can rewrite online, and can start again after an interruption. */
   async #alterAlone(portal: Portal): Promise<void> {
     const { access, block } = this.#owner;
-    const { joined = [] } = portal.statement;
-    for (const { text } of joined) await this.#observe('ddl', text);
     await repeatInterrupted(access.database.env, async (isOnline, onBegin) => {
       block.discardTransaction();
       await block.cleanup;
@@ -388,7 +387,7 @@ export class StatementRunner {
         this.#startInBlock(portal, true, (run) => {
           const schema = block.transaction!.schema!;
           onBegin(schema);
-          return isOnline ? schema.online(run, joined.length > 0) : run();
+          return isOnline ? schema.online(run, portal.statement.joined !== undefined) : run();
         }),
       );
     });

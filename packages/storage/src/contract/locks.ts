@@ -166,6 +166,8 @@ export interface TransactionSchema extends SchemaEditor {
   readonly isJoint: boolean;
   /** Runs a check that needs the locks of the online rewrites once they have switched, or without any at once. */
   afterSwitch(check: () => Promise<void>): Promise<void>;
+  /** Lets the pending online rewrites switch now. Until then, a query that reads their tables would find the incomplete copies. */
+  switchNow(): Promise<void>;
   /** The committed definition that the transaction's changes of a collection replace. */
   originalOf(collectionId: number): CollectionInfo | undefined;
   /** Whether an online rewrite has begun, and nobody has cancelled it. After an interruption, it should start again. */

@@ -252,6 +252,10 @@ export class SchemaTransaction implements TransactionSchema {
     await check();
   }
 
+  async switchNow(): Promise<void> {
+    if (this.#rewrites?.isPending === true) await this.refresh();
+  }
+
   get mayStartAgain(): boolean {
     return this.#mayStartAgain;
   }

@@ -333,6 +333,29 @@ describe('a text with the rewrites of related tables', () => {
     }),
   );
 
+  test.for([
+    [`ALTER TABLE t ${retype}; ALTER TABLE u ADD z int DEFAULT size()`, 'SELECT z FROM u'],
+    [`ALTER TABLE t ${retype}; ALTER TABLE t ADD z int DEFAULT size()`, 'SELECT min(z) FROM t'],
+    [
+      `ALTER TABLE t ${retype}; ALTER TABLE u ADD z int DEFAULT size() + (0 * random())::int`,
+      'SELECT z FROM u',
+    ],
+    [
+      `ALTER TABLE t ${retype}; ALTER TABLE m ATTACH PARTITION m1 FOR VALUES IN (size())`,
+      'INSERT INTO m VALUES (60) RETURNING k',
+    ],
+  ])('shows a function the rows of a rewritten table: %s', ([text, query]) =>
+    withTable(
+      async ({ a }) => {
+        await a.must(`CREATE TABLE u AS SELECT 1 AS id; CREATE TABLE m (k int) PARTITION BY LIST (k); CREATE TABLE m1 (k int);
+          CREATE FUNCTION size() RETURNS int LANGUAGE sql STABLE AS 'SELECT count(*)::int FROM t'`);
+        await a.must(text!);
+        expect(await a.must(query!)).toBe('60');
+      },
+      { shards: 1 },
+    )(),
+  );
+
   test(
     'does the same as a request',
     withTable(async ({ a, b, c, open, waits }) => {

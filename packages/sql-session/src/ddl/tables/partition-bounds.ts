@@ -109,6 +109,7 @@ export async function boundOf(
       spec !== undefined && 'NDT'.includes(type.category)
         ? formatType(type, sqlColumnType(spec).typmod)
         : castName(type);
+    await ddl.session.schemaTransaction?.schema!.switchNow();
     const value =
       (await ddl.run(ddl.parse(`SELECT (${ddl.source.of(node)})::${cast}`))).rows[0]?.[0] ?? null;
     return value === null ? null : type.output(value, utcContext);

@@ -343,6 +343,8 @@ export class TableChange {
     values.set(
       column.name,
       withoutInputs(async () => {
+        // A volatile default is computed while the rows are copied.
+        if (!isVolatile) await ddl.session.schemaTransaction?.schema!.switchNow();
         const value = (await ddl.run(query)).rows[0]![0]!;
         return value === null ? null : storedFrom(value, column);
       }),

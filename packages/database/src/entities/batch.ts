@@ -51,8 +51,8 @@ export function getEntities(
         bytes += records[i]?.byteLength ?? 0;
         if ('error' in target) results.push(target);
         else results.push(records[i] ?? { error: itemErrorToBody(entityNotFound(target)) });
+        onRead(bytes);
       }
-      onRead(bytes);
     }
     return results;
   });

@@ -30,7 +30,7 @@ export const wholeTableBugs: readonly PlantedBug[] = [
   ]),
   foundBy(placement, 'whole tables: a table lock outlives the move of its rows', [
     'storage/src/participant/proposals.ts',
-    'if (!isMeta(key, metaName.collection))',
+    'if (!isDefinitionKey(key))',
     'if (true)',
   ]),
   foundBy(placement, 'whole tables: a claim is placed as if its table were divided', [

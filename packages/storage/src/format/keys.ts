@@ -415,6 +415,11 @@ export function isMeta(key: Uint8Array, name: string): boolean {
   return key[4] === space.meta && key[prefixBytes] === name.charCodeAt(0);
 }
 
+/** Whether a key is that of a collection's definition. The key of an advisory lock begins like one. */
+export function isDefinitionKey(key: Uint8Array): boolean {
+  return isMeta(key, metaName.collection) && key.length === prefixBytes + 5;
+}
+
 /** Returns the id at the end of a meta key, for names that are followed by an id. */
 export function idAtEnd(key: Uint8Array): number {
   assert(key[4] === space.meta && key.length === prefixBytes + 5, 'the name has no id');

@@ -15,7 +15,7 @@ import { getU64 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
 import {
   idAtEnd,
-  isMeta,
+  isDefinitionKey,
   keyBytes,
   textRangeOf,
   type TextRange,
@@ -120,8 +120,7 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
 
 /** Whether the lock on a key stands for data in a ring range. A table that is not divided may be locked on this shard alone. */
 function protects(key: Uint8Array, range: TokenRange, catalog: CatalogView): boolean {
-  if (!isMeta(key, metaName.collection))
-    return hasToken([range], ringTokenOfKey(catalog, key) ?? -1n);
+  if (!isDefinitionKey(key)) return hasToken([range], ringTokenOfKey(catalog, key) ?? -1n);
   const table = catalog.byId(idAtEnd(key));
   return (table && rangesOfUndivided(table))?.some((own) => overlapOf(own, range)) === true;
 }

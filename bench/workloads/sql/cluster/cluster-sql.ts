@@ -42,11 +42,13 @@ const layouts: readonly Layout[] = [
 ];
 const nameOf = ({ nodes, shards, tables }: Layout): string =>
   `${nodes}x${shards}${tables === undefined ? '' : `-${tables}`}`;
-/** Counting takes long on many nodes, which must all be idle for each step. */
-const countedNodesMax = 5;
+/** On more nodes, counting round trips takes too long, and so do transactions that all have one leader. */
+const fewNodes = 5;
+/** Every ratio depends on the lone node, which is therefore measured for longer. */
+const loneFactor = 2;
 /** Counting holds messages for a long time, and a node that suspects its peers sends further ones. */
 const countingElectionMs = 5000;
-const peerWarmUp = 1;
+const [peerWarmUp, peerSeconds] = [1, 2];
 
 interface Measured {
   readonly time: Costs;
@@ -56,14 +58,14 @@ interface Measured {
 export const clusterSql: Workload = {
   name: 'cluster-sql',
   title: 'round trips, CPU time and computed capacity of SQL on one to nine nodes',
-  defaults: { clients: 30, rounds: 3, scale: 0.1, seconds: 3, warmUp: 6 },
+  defaults: { clients: 30, rounds: 5, scale: 0.1, seconds: 3, warmUp: 6 },
   async *run(context) {
     const { only } = context;
     const chosen = layouts.filter((each) => only.includes(nameOf(each)));
     const wanted = chosen.length > 0 ? chosen : layouts;
     if (!only.includes('costs'))
       for (const layout of wanted)
-        if (layout.nodes > 1 && layout.nodes <= countedNodesMax) yield* counts(layout, context);
+        if (layout.nodes > 1 && layout.nodes <= fewNodes) yield* counts(layout, context);
     if (!only.includes('counts')) yield* costs(wanted, context);
   },
 };
@@ -153,9 +155,12 @@ async function* costs(wanted: readonly Layout[], context: Context): AsyncGenerat
       if (!isKeyed) await application.loadInto(url);
       await createTables(url, layout.nodes * context.clients);
       if (isKeyed) await addShardKeys(url);
-      const requests = isKeyed ? warehouseTransactions : requestsOf(application);
+      const requests = (isKeyed ? warehouseTransactions : requestsOf(application)).filter(
+        ({ isWrite }) => isKeyed || !isWrite || layout.nodes <= fewNodes,
+      );
       const load = new Load(servers, context);
-      const time = await load.time(requests, context.warmUp);
+      const seconds = context.seconds * (layout.nodes === 1 ? loneFactor : 1);
+      const time = await load.time(requests, context.warmUp, seconds);
       // Counting turns the optimizer off, so it comes last.
       const measured = { time, calls: await load.calls(requests) };
       if (layout.nodes === 1) lone = measured;
@@ -190,8 +195,10 @@ function* resultsOf(
       loneCosts.get(name)![0]! / Math.max(...costs.get(name)!);
     for (const name of costs.keys())
       yield ours(`${name} ${on}: ${capacity} over one node`, capacityOf(name), 'score');
-    const mean = geometricMean(written.map(({ name }) => capacityOf(name)));
-    yield ours(`transactions ${on}: ${capacity} over one node`, mean, 'score');
+    if (written.length > 0) {
+      const mean = geometricMean(written.map(({ name }) => capacityOf(name)));
+      yield ours(`transactions ${on}: ${capacity} over one node`, mean, 'score');
+    }
     if (!costs.has(lookup.name)) continue;
     const ratio = sum(costs.get(lookup.name)!) / loneCosts.get(lookup.name)![0]!;
     yield ours(`lookup ${on}: ${total} of all nodes over one node`, ratio, '×');
@@ -213,7 +220,7 @@ async function measurePostgres(
     if (context.noPostgres) return { application, peerCosts };
     await createTables(primary.url, context.clients);
     const requests = requestsOf(application);
-    peerCosts.set(1, await new Load([primary], context).time(requests, peerWarmUp));
+    peerCosts.set(1, await new Load([primary], context).time(requests, peerWarmUp, peerSeconds));
     const servers = [primary, await primary.addStandby(), await primary.addStandby()];
     await psql(
       primary.url,
@@ -222,7 +229,10 @@ async function measurePostgres(
       'SELECT pg_reload_conf()',
     );
     const targetsOf = ({ isWrite }: Request): Server[] => (isWrite ? [primary] : servers);
-    peerCosts.set(3, await new Load(servers, context, targetsOf).time(requests, peerWarmUp));
+    peerCosts.set(
+      3,
+      await new Load(servers, context, targetsOf).time(requests, peerWarmUp, peerSeconds),
+    );
     return { application, peerCosts };
   } finally {
     await primary.stop();

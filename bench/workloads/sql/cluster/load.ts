@@ -1,7 +1,6 @@
 // Sends requests evenly to some servers, and measures what one request costs each of them.
-import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
-import { familyCpuSeconds } from '../../../harness/cpu-time.ts';
+import { familyCpuSeconds, untilQuiet } from '../../../harness/cpu-time.ts';
 import type { Context } from '../../../harness/workload.ts';
 import { probe } from '../../cost/meters.ts';
 import { lookup, type Request } from './requests.ts';
@@ -38,11 +37,11 @@ export class Load {
   }
 
   /** Returns the CPU time in µs. */
-  async time(requests: readonly Request[], warmUp: number): Promise<Costs> {
+  async time(requests: readonly Request[], warmUp: number, seconds: number): Promise<Costs> {
     // Each kind of request warms code that the others use, and invalidates some that was compiled for them.
     for (let pass = 0; pass < warmUpPasses; pass++)
       await this.#runAll(requests, () => this.#beginTime(warmUp / warmUpPasses));
-    return await this.#runAll(requests, () => this.#beginTime(this.#context.seconds));
+    return await this.#runAll(requests, () => this.#beginTime(seconds));
   }
 
   /** Returns the calls of functions. The servers need `probeFlags`. */
@@ -58,15 +57,23 @@ export class Load {
     });
   }
 
-  /** Lasts until the busiest server has used so much CPU time, so that each is as warm as a lone one. */
-  #beginTime(seconds: number): ReturnType<Begin> {
+  /**
+   * Lasts until the busiest server has used so much CPU time, so that each is as warm as a lone one. It begins and ends
+   * at rest, so that a compaction counts for the requests that caused it.
+   */
+  async #beginTime(seconds: number): ReturnType<Begin> {
+    await this.#untilQuiet();
     const before = this.#servers.map(({ pid }) => familyCpuSeconds(pid));
     const used = (): number[] =>
       this.#servers.map(({ pid }, i) => familyCpuSeconds(pid) - before[i]!);
-    return Promise.resolve({
+    return {
       isDone: () => Math.max(...used()) >= seconds,
-      end: () => sleep(300).then(() => used().map((each) => 1e6 * each)),
-    });
+      end: () => this.#untilQuiet().then(() => used().map((each) => 1e6 * each)),
+    };
+  }
+
+  async #untilQuiet(): Promise<void> {
+    await Promise.all(this.#servers.map(({ pid }) => untilQuiet(pid)));
   }
 
   async #runAll(requests: readonly Request[], begin: Begin): Promise<Costs> {
@@ -97,7 +104,7 @@ export class Load {
       await send(1);
       const measurement = await begin();
       let count = 0;
-      do count += await send(request.isWrite ? 5 : 25);
+      do count += await send(request.isWrite ? 3 : 25);
       while (!measurement.isDone());
       return (await measurement.end()).map((cost) => cost / count);
     } finally {

@@ -250,13 +250,20 @@ function replicaBody(status: ReplicaStatus): ReplicaBody {
 /** A node that does not respond within this time is reported as unreachable. */
 const timeoutMs = 300;
 
-/** The status of this node and, as reported by each of them, of all other nodes. A node that is not a member is
+/**
+ * The status of this node and, as reported by each of them, of all other nodes. A node that is not a member is
  * listed only if it responds.
+ *
+ * @param deadlineMs How long to wait for a node that is connected.
  */
-export async function allNodes(nodes: ClusterNodes, own: NodeStatus): Promise<readonly NodeBody[]> {
+export async function allNodes(
+  nodes: ClusterNodes,
+  own: NodeStatus,
+  deadlineMs: number = timeoutMs,
+): Promise<readonly NodeBody[]> {
   const { ids, memberIds } = nodes;
   const responses = await Promise.all(
-    ids.map(async (id) => (id === own.id ? own : statusOfNode(nodes, id))),
+    ids.map(async (id) => (id === own.id ? own : statusOfNode(nodes, id, deadlineMs))),
   );
   const known = responses.filter((response) => response !== undefined);
   const commits = new Map<string, number>();

@@ -186,7 +186,7 @@ export const clusterRoutes: readonly Route[] = [
     summary:
       'Show the shards with their leaders, the nodes of the cluster, and the progress of each node.',
     description:
-      'The top-level fields describe the responding node and its replica of the first shard. The node waits at most 300 ms for the status of the other nodes.',
+      'The top-level fields describe the responding node and its replica of the first shard. The node waits at most 1.5 s for the status of the other nodes.',
     responses: { 200: { description: 'The nodes known to this one.', schema: topology } },
     errors: [],
     handle: async ({ services }) => json(200, await topologyOf(services)),

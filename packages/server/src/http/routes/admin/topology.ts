@@ -11,6 +11,8 @@ import { shardName, tokenText } from '@themisdb/sharding';
 import type { Services } from '../../../requests/services.ts';
 
 const dayMs = 86_400_000;
+/** Long enough that an operator does not take a busy or distant node for one that is down. */
+const statusTimeoutMs = 1500;
 
 /** The placement of a shard, as known to the responding node. */
 export interface ShardPlacement {
@@ -76,7 +78,7 @@ export async function topologyOf(services: Services): Promise<Topology> {
   const own = ownStatus(services);
   const { role, term, leader } = own;
   const [nodes] = await Promise.all([
-    allNodes(cluster.nodes, own),
+    allNodes(cluster.nodes, own, statusTimeoutMs),
     refreshShardMapIfMoved(services),
   ]);
   // A move that this node has not heard of yet may have finished.

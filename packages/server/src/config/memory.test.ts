@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process';
+import { totalmem } from 'node:os';
 import { expect, test } from 'vitest';
 import { startServer } from '../server.ts';
 import { makeConfig } from './config.ts';
@@ -39,6 +41,17 @@ test.each([
   ['v20.19.0', [], 304],
   ['v20.19.0', ['--max-semi-space-size=64'], 448],
   ['v24.0.0', [], 448],
+  ['v26.0.0', [], 352],
 ])('a heap of 256 MiB is recognized on Node.js %s with %j', (version, execArgv, limitMiB) => {
   expect(oldSpaceBytes(limitMiB * 2 ** 20, { version, execArgv, env: {} })).toBe(256 * 2 ** 20);
+});
+
+test('a heap of 256 MiB is recognized on the running version', () => {
+  const { version, execPath } = process;
+  const flags = ['--max-old-space-size=256', '-p', 'v8.getHeapStatistics().heap_size_limit'];
+  const limit = Number(execFileSync(execPath, flags, { env: {}, encoding: 'utf8' }));
+  // On a small machine, V8 chooses a smaller young generation.
+  const bytes = oldSpaceBytes(limit, { version, execArgv: [], env: {} });
+  expect(bytes).toBeLessThanOrEqual(256 * 2 ** 20);
+  if (totalmem() >= 16 * GiB) expect(bytes).toBe(256 * 2 ** 20);
 });

@@ -94,6 +94,7 @@ export function oldSpaceBytes(
 ): number {
   const flags = [...execArgv, env['NODE_OPTIONS']].join(' ');
   const givenMiB = /--max[-_]semi[-_]space[-_]size=(\d+)/.exec(flags)?.[1];
-  const defaultMiB = Number.parseInt(version.slice(1)) <= 22 ? 16 : 64;
+  const major = Number.parseInt(version.slice(1));
+  const defaultMiB = major <= 22 ? 16 : major <= 25 ? 64 : 32;
   return Math.max(limit / 3, limit - 3 * Number(givenMiB ?? defaultMiB) * MiB);
 }

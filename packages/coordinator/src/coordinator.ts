@@ -17,7 +17,6 @@ import {
   type RowEncoder,
   type RowEncoderOptions,
   type RowPart,
-  type Rows,
   runSchemaChange,
   runTransaction,
   type SchemaEditor,
@@ -503,7 +502,10 @@ export class Coordinator implements Store, ChangeFeed {
     return makeRowEncoder(this.#transactionDeps, collection, options);
   }
 
-  splitRows(collection: CollectionInfo, rows: Rows): readonly RowPart[] | undefined {
+  splitRows(
+    collection: CollectionInfo,
+    rows: readonly ValueObject[],
+  ): readonly RowPart[] | undefined {
     const map = this.shardMap;
     if (map.shards.length === 1 || (collection.colocatedIn ?? collection.home) !== undefined)
       return undefined;

@@ -3,15 +3,7 @@ import RocksDB, {
   type NativeWrite,
   type NativeWriteBatch,
 } from 'rocksdb-native';
-import {
-  isBulkWrite,
-  operationCount,
-  putCount,
-  putKey,
-  putValue,
-  type KvBatch,
-  type KvEntry,
-} from '@themisdb/kv';
+import { isBulkWrite, type KvBatch, type KvEntry } from '@themisdb/kv';
 import { emptyBytes } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { lowerCompactionPriority } from './compaction-priority.ts';
@@ -121,7 +113,7 @@ export class BatchWriter {
   }
 
   async write(operations: KvBatch): Promise<void> {
-    const count = operationCount(operations);
+    const count = operations.length;
     const isKept = count <= operationsKept;
     const batch = isKept ? this.#kept() : this.#session.write({ capacity: count });
     batch._operations = nativeWrites(operations, this.#session._columnFamily._handle);
@@ -149,17 +141,16 @@ export class BatchWriter {
  */
 function nativeWrites(operations: KvBatch, columnFamily: unknown): NativeWrite[] {
   const writes: NativeWrite[] = [];
-  const put = (key: Uint8Array, value: Uint8Array): void =>
-    void writes.push({ type: nativeType.put, columnFamily, key, value });
   for (const operation of operations) {
     assert(!isBulkWrite(operation), 'bulk writes need `withLayers`');
     switch (operation.type) {
-      case 'puts':
-        for (let i = 0; i < putCount(operation); i++)
-          put(putKey(operation, i), putValue(operation, i));
-        break;
       case 'put':
-        put(operation.key, operation.value);
+        writes.push({
+          type: nativeType.put,
+          columnFamily,
+          key: operation.key,
+          value: operation.value,
+        });
         break;
       case 'delete':
         writes.push({ type: nativeType.delete, columnFamily, key: operation.key });

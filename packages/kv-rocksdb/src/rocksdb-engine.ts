@@ -9,7 +9,6 @@ import {
 } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import {
-  operationCount,
   withReadCache,
   type KvBatch,
   type KvEngine,
@@ -289,7 +288,7 @@ class Engine implements KvEngine {
   async write(batch: KvBatch): Promise<void> {
     this.#mustBeOpen();
     this.#batches++;
-    this.#operations += operationCount(batch);
+    this.#operations += batch.length;
     return this.#writer.write(batch);
   }
 

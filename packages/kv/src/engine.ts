@@ -196,16 +196,6 @@ export type KvOperation =
   | { readonly type: 'delete'; readonly key: Uint8Array }
   | { readonly type: 'deleteRange'; readonly gte: Uint8Array; readonly lt: Uint8Array };
 
-/**
- * Many puts packed into one buffer, for bulk loads, where an object per put would cost more than the
- * put. `places` has four offsets into `bytes` per put: the start and end of the key, then of the value.
- */
-export interface KvPuts {
-  readonly type: 'puts';
-  readonly bytes: Uint8Array;
-  readonly places: Uint32Array;
-}
-
 /** Entries in one buffer. `places` has four offsets for each: the start and end of its key, then of its value. */
 export interface KvBlock {
   readonly bytes: Uint8Array;
@@ -270,7 +260,7 @@ export type KvBulkWrite =
    */
   | { readonly type: 'share'; readonly region: Uint8Array; readonly piece: KvPiece };
 
-export type KvWrite = KvOperation | KvPuts | KvBulkWrite;
+export type KvWrite = KvOperation | KvBulkWrite;
 
 /** Applied in order: a later operation on a key wins over an earlier one. */
 export type KvBatch = readonly KvWrite[];

@@ -6,16 +6,7 @@ export {
 } from './memory/memory-engine.ts';
 export { decodeTuple, encodeTuple, TupleReader, TupleWriter } from './tuple.ts';
 export { withReadCache, type ReadCacheOptions } from './cache/read-cache.ts';
-export {
-  eachOperation,
-  firstKeyOf,
-  isBulkWrite,
-  operationCount,
-  prepareFiles,
-  putCount,
-  putKey,
-  putValue,
-} from './puts.ts';
+export { plainOperations, firstKeyOf, isBulkWrite, prepareFiles } from './batch.ts';
 export { withApplyBuffer, type ApplyBufferOptions } from './buffer/apply-buffer.ts';
 
 export { type KvChange, MergedCursor, PagedCursor, stalledCursor } from './cursors.ts';

@@ -6,15 +6,7 @@ import {
   toHex,
   type Prng,
 } from '@themisdb/base';
-import type {
-  KvBatch,
-  KvEngine,
-  KvEntry,
-  KvOperation,
-  KvRange,
-  KvSnapshot,
-  KvWrite,
-} from '@themisdb/kv';
+import type { KvEngine, KvEntry, KvOperation, KvRange, KvSnapshot } from '@themisdb/kv';
 
 /** The reference model: a sorted array that is scanned in full for every read. */
 class Model {
@@ -106,8 +98,7 @@ class Run {
 
   async #write(): Promise<void> {
     const batch = Array.from({ length: this.#prng.below(7) }, () => this.#operation());
-    const given = this.#prng.chance(0.5) ? batch : packed(batch);
-    this.#writes.push(Promise.resolve(this.#engine.write(given)));
+    this.#writes.push(Promise.resolve(this.#engine.write(batch)));
     for (const operation of batch) this.#model.apply(operation);
     if (this.#prng.chance(0.6)) await this.#settled(async () => {});
   }
@@ -240,34 +231,6 @@ class Run {
     const length = this.#prng.chance(0.03) ? 10_000 : this.#prng.below(12);
     return new Uint8Array(length).fill(this.#prng.below(256));
   }
-}
-
-/** Returns the same batch with consecutive puts packed into one operation. */
-function packed(batch: readonly KvOperation[]): KvBatch {
-  const out: KvWrite[] = [];
-  let pieces: Uint8Array[] = [];
-  const places: number[] = [];
-  const pack = (): void => {
-    if (pieces.length === 0) return;
-    const bytes = concatBytes(...pieces);
-    out.push({ type: 'puts', bytes, places: Uint32Array.from(places.splice(0)) });
-    pieces = [];
-  };
-  let at = 0;
-  for (const operation of batch) {
-    if (operation.type === 'put') {
-      if (pieces.length === 0) at = 0;
-      const { key, value } = operation;
-      places.push(at, at + key.length, at + key.length, at + key.length + value.length);
-      at += key.length + value.length;
-      pieces.push(key, value);
-    } else {
-      pack();
-      out.push(operation);
-    }
-  }
-  pack();
-  return out;
 }
 
 /** Formats a value briefly, but precisely enough to distinguish values. */

@@ -5,7 +5,7 @@ import {
   withDatabase,
   type TestDatabase,
 } from '@themisdb/database/testing';
-import { eachOperation } from '@themisdb/kv';
+import { plainOperations } from '@themisdb/kv';
 import { equalArcs } from '@themisdb/sharding';
 import { TestSql } from '@themisdb/sql-session/testing';
 import { tryTimestamp, verify } from '@themisdb/storage';
@@ -52,7 +52,7 @@ test.each(byEffort([3], [1, 3]))(
       expect((await restoreIntoRunning(copy, parts, {}, { onIndex })).count).toBe(300);
       const written = writes.mock.calls.flatMap(([batch]) => batch);
       const spaces = new Set(
-        [...eachOperation(written)].flatMap((each) =>
+        [...plainOperations(written)].flatMap((each) =>
           each.type === 'put' ? spaceOf(each.key) : [],
         ),
       );

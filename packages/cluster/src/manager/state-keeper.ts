@@ -160,7 +160,7 @@ export class StateKeeper {
 
   /**
    * Verifies the message authentication code (MAC) of the stored state. A state that equals this node's copy
-   * is accepted without one, because earlier releases did not write a MAC.
+   * needs none.
    */
   #isAuthentic(text: string, stored: ClusterState, known: ClusterState): boolean {
     const { mac } = this.#options.metadata;

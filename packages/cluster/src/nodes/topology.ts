@@ -267,7 +267,7 @@ export async function allNodes(
   );
   const known = responses.filter((response) => response !== undefined);
   const commits = new Map<string, number>();
-  for (const { shards = [] } of known as readonly Partial<NodeStatus>[])
+  for (const { shards } of known)
     for (const { shard_id, commit_index } of shards)
       commits.set(shard_id, Math.max(commit_index, commits.get(shard_id) ?? 0));
   const commit = Math.max(...known.map((response) => response.commit_index));
@@ -282,8 +282,7 @@ export async function allNodes(
         : [];
     const lag_entries = Math.max(0, commit - response.applied_index);
     const lag_ms = lag_entries === 0 ? 0 : newestMs - millisOf(response.token);
-    // Nodes running an older version do not report their shards.
-    const shards = (response as Partial<NodeStatus>).shards?.map((shard) => {
+    const shards = response.shards.map((shard) => {
       const newest = commits.get(shard.shard_id)!;
       return { ...shard, lag_entries: Math.max(0, newest - shard.applied_index) };
     });
@@ -291,7 +290,7 @@ export async function allNodes(
       ...address,
       is_reachable: true,
       ...response,
-      ...(shards && { shards }),
+      shards,
       lag_entries,
       lag_ms,
     };
@@ -324,7 +323,7 @@ export async function statusOfNode(
     });
     return (JSON.parse(utf8Decode(body)) as NodeStatus | null) ?? undefined;
   } catch (error) {
-    // The node is down, too slow, or runs a version without this call.
+    // The node is down, or too slow.
     if (!isThemisError(error)) throw error;
     return undefined;
   }

@@ -13,10 +13,8 @@ import {
   type SeriesWrite,
   type SeriesWritten,
   type BatchOptions,
-  type EncodedRows,
   type InsertOptions,
   type PutOptions,
-  type RefusedRow,
   type RowLoader,
   type TableWriter,
   type Transaction,
@@ -69,10 +67,6 @@ export class StoreTableWriter implements TableWriter {
     options?: BatchOptions,
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
     return this.#transaction.rowWriter.insertMany(this.#table, documents, options);
-  }
-
-  insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
-    return this.#transaction.rowWriter.insertRows(rows);
   }
 
   canLoad(hasDefaults?: boolean): boolean {

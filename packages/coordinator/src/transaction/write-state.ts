@@ -85,8 +85,6 @@ export class WriteState {
   }
 
   versionsOf(collectionId: number): WrittenVersions | undefined {
-    // A bulk insert reports no rows.
-    if (this.buffer.bulk !== undefined) this.forgetVersions();
     return this.#versions?.get(collectionId);
   }
 

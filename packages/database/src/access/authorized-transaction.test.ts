@@ -15,7 +15,6 @@ const writes: Record<Exclude<keyof TableWriter, 'uuidOf'>, true> = {
   prefetch: true,
   insert: true,
   insertMany: true,
-  insertRows: true,
   beginLoad: true,
   tryBeginChange: true,
   tryBeginUpsert: true,

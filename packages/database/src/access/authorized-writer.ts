@@ -3,7 +3,6 @@ import {
   type Value,
   type ValueObject,
   andThen,
-  assert,
   hasCode,
   noItems,
 } from '@themisdb/base';
@@ -13,7 +12,6 @@ import type {
   BatchOptions,
   Changer,
   ChangerOptions,
-  EncodedRows,
   InsertOptions,
   LoadOptions,
   LockIntent,
@@ -99,12 +97,6 @@ export class AuthorizedWriter implements TableWriter {
         ? { ...options, existingPoints: 'refuse' }
         : options;
     return this.#eachRedacted(writer.insertMany(documents, allowed));
-  }
-
-  insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
-    assert(rows.collection.id === this.#table.id, 'the rows were encoded for this table');
-    const writer = this.#checkGrowth(privilege.insert, undefined) ?? this.#inner;
-    return this.#eachRedacted(writer.insertRows(rows));
   }
 
   canLoad(hasDefaults?: boolean): boolean {

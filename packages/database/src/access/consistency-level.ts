@@ -17,9 +17,7 @@ export function tryConsistencyLevel(text: string, clusterUuid?: string): Consist
     const maxLagMs = lag[1] === undefined ? boundedDefaultMs : Number(lag[1]);
     if (maxLagMs <= boundedMax) return { maxLagMs };
   }
-  // `atLeast(token)` is also accepted, for compatibility with the first version of /v1/execute.
-  const token = /^at-least=(.*)$|^atLeast\((.*)\)$/.exec(text);
-  const timestamp =
-    token === null ? undefined : tryCommitToken((token[1] ?? token[2])!, clusterUuid);
+  const token = /^at-least=(.*)$/.exec(text);
+  const timestamp = token === null ? undefined : tryCommitToken(token[1]!, clusterUuid);
   return timestamp === undefined ? undefined : { maxLagMs: Infinity, after: timestamp };
 }

@@ -76,7 +76,6 @@ import {
   type EdgeRequest,
   type LinkValueOf,
   type ReachRequest,
-  type EncodedRows,
   type TableReader,
 } from '@themisdb/storage';
 import { coveredBy, derivedAttributes, printStored } from '@themisdb/planner';
@@ -938,13 +937,6 @@ export class RowFilter implements TableReader, ReadPolicy {
     });
   }
 
-  async insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
-    const results = await this.insertMany(
-      Array.from({ length: rows.count }, (_, i) => rows.document(i)),
-    );
-    return results.map((each) => ('error' in each ? each : undefined));
-  }
-
   /** A load writes its rows in small batches. */
   beginLoad({ refusal, columns }: LoadOptions = {}): RowLoader {
     if (columns !== undefined)
@@ -971,7 +963,7 @@ export class RowFilter implements TableReader, ReadPolicy {
       addJson: () => false,
       addRewritten: () => false,
       async addRows(rows, lines) {
-        for (let i = 0; i < rows.count; i++) await add(rows.document(i), lines[i]!);
+        for (const [i, document] of rows.documents().entries()) await add(document, lines[i]!);
       },
       addFields: refuse,
       addRun: refuse,

@@ -4,7 +4,6 @@ import type { Uuid } from '@themisdb/protocol';
 import type {
   BatchOptions,
   ColumnPath,
-  EncodedRows,
   IndexEntry,
   IndexRange,
   InsertOptions,
@@ -191,11 +190,6 @@ export class DecryptingWriter implements TableWriter {
     this.#decryption.mustDecrypt();
     const results = await this.#inner.insertMany(documents, options);
     return results.map((each) => ('error' in each ? each : this.#decrypted(each)));
-  }
-
-  async insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
-    this.#decryption.mustDecrypt();
-    return await this.#inner.insertRows(rows);
   }
 
   beginLoad(options?: LoadOptions): RowLoader {

@@ -14,7 +14,7 @@ export interface ImportBatch {
   /** The first line after the previous batch. */
   readonly firstLine: number;
   readonly lastLine: number;
-  readonly whole: ImportPart;
+  readonly whole: ImportPart<Rows>;
   /** Set if an earlier request has begun the batch. */
   readonly unfinished: UnfinishedBatch | undefined;
   /** The memory that is charged for the documents. */
@@ -31,9 +31,9 @@ export interface Division {
 }
 
 /** The documents of one commit, with their line numbers, and the lines that failed before the write. */
-export interface ImportPart {
+export interface ImportPart<Documents = readonly ValueObject[]> {
   readonly lines: readonly number[];
-  readonly documents: Rows;
+  readonly documents: Documents;
   readonly refused: Refused;
   readonly record: RecordId;
 }
@@ -56,21 +56,20 @@ export function pendingParts(
   lines.forEach((line, i) => byPart.get(unfinished.partOf(line))!.push(i));
   const parts = [...byPart].map(([part, positions], n) => ({
     lines: positions.map((i) => lines[i]!),
-    documents: isEncoded(documents)
-      ? documents.select(positions)
-      : positions.map((i) => documents[i]!),
+    documents: positions.map((i) => documents[i]!),
     refused: n === 0 ? refused : noneRefused(),
     record: { plan: unfinished.plan, part },
   }));
   return { parts };
 }
 
-export function isEncoded(documents: Rows): documents is EncodedRows {
+function isEncoded(documents: Rows): documents is EncodedRows {
   return !Array.isArray(documents);
 }
 
-export function documentOf({ documents }: ImportPart, i: number): ValueObject {
-  return isEncoded(documents) ? documents.document(i) : documents[i]!;
+export function decoded(part: ImportPart<Rows>): ImportPart {
+  const { documents } = part;
+  return { ...part, documents: isEncoded(documents) ? documents.documents() : documents };
 }
 
 /**
@@ -92,7 +91,7 @@ export function asRecorded(
   return encryption !== undefined || mayBeConfined ? { ...done, errors: [] } : done;
 }
 
-export async function load(loader: RowLoader, parts: readonly ImportPart[]): Promise<void> {
+export async function load(loader: RowLoader, parts: readonly ImportPart<Rows>[]): Promise<void> {
   try {
     for (const { documents, lines } of parts) {
       if (isEncoded(documents)) await loader.addRows(documents, lines);

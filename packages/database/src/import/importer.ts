@@ -55,8 +55,7 @@ import {
 } from './import-ledger.ts';
 import {
   asRecorded,
-  documentOf,
-  isEncoded,
+  decoded,
   load,
   noneRefused,
   pendingParts,
@@ -549,7 +548,8 @@ export class Importer implements NdjsonSink {
   }
 
   async #writeAfter(previous: Promise<void> | undefined, batch: ImportBatch): Promise<void> {
-    const { firstLine, lastLine, whole, unfinished } = batch;
+    const { firstLine, lastLine, unfinished } = batch;
+    const whole = decoded(batch.whole);
     const { parts, plan } = unfinished ? pendingParts(unfinished, whole) : this.#split(whole);
     const preparing = parts.map((part) => this.#prepare(part, lastLine));
     const prepared = await Promise.allSettled(preparing);
@@ -622,19 +622,13 @@ export class Importer implements NdjsonSink {
     const transaction = authorize(withoutAuthorization);
     transaction.constraints.modes = immediateConstraints;
     const collection = this.#collectionIn(withoutAuthorization.catalog);
-    const results = await this.#insert(transaction, collection, part);
+    const results = await transaction.writer(collection).insertMany(part.documents);
     const outcomes: Outcome[] = [];
     for (let i = 0; i < part.lines.length; i++) {
-      const result = results[i];
-      if (result === undefined || !('error' in result))
+      const result = results[i]!;
+      if (!('error' in result))
         outcomes.push(
-          result === undefined
-            ? 'created'
-            : 'isSkipped' in result
-              ? 'ignored'
-              : 'isMerged' in result
-                ? 'updated'
-                : 'created',
+          'isSkipped' in result ? 'ignored' : 'isMerged' in result ? 'updated' : 'created',
         );
       else if (onDuplicate === 'error' || !hasCode(result.error, 'KEY_EXISTS'))
         outcomes.push(result);
@@ -642,9 +636,7 @@ export class Importer implements NdjsonSink {
       else {
         // The inserts of several imports can end together.
         if (this.#slice.isOver) await this.#slice.pause();
-        outcomes.push(
-          await this.#overwrite(transaction, documentOf(part, i), result.error.details),
-        );
+        outcomes.push(await this.#overwrite(transaction, part.documents[i]!, result.error.details));
       }
     }
     const done = { lastLine, ...this.#summary(part, outcomes) };
@@ -661,16 +653,6 @@ export class Importer implements NdjsonSink {
     // A hidden collection does not own its name yet.
     if (collection.state === 'hidden') return collection;
     return catalog.find(collection.namespace, collection.name) ?? collection;
-  }
-
-  #insert(
-    transaction: Transaction,
-    collection: CollectionInfo,
-    { documents }: ImportPart,
-  ): Promise<readonly InsertResult[]> {
-    return isEncoded(documents)
-      ? transaction.writer(documents.collection).insertRows(documents)
-      : transaction.writer(collection).insertMany(documents);
   }
 
   /** @param existing Names the entity. The line may not, because a table derives the key and the partition from its values. */
@@ -750,8 +732,6 @@ interface Prepared {
   /** The outcome of the part, or undefined if preparing it failed with a conflict. */
   readonly done: CommittedBatch | undefined;
 }
-
-type InsertResult = object | { readonly error: unknown } | undefined;
 
 type Outcome = 'created' | 'updated' | 'ignored' | { readonly error: unknown };
 

@@ -1,7 +1,6 @@
 import { prefixEnd, thresholds } from '@themisdb/base';
 import type { KvBatch } from '../engine.ts';
 import { hashKey } from '../hash-key.ts';
-import { putCount, putKey } from '../puts.ts';
 import { compareAt } from '../runs/block.ts';
 import { DroppedRanges } from './dropped-ranges.ts';
 
@@ -128,11 +127,6 @@ export class RowSlots {
         // A range that follows in this batch can still delete the key.
         if (write.type === 'put' && (hadSlot || (isRow(write.key) && this.#hasRoom(hash))))
           this.#add(write.key, hash, write.value, generation, generation - 1);
-      } else if (write.type === 'puts') {
-        for (let i = 0; i < putCount(write) && this.#newest > 0; i++) {
-          const key = putKey(write, i);
-          this.#drop(key, hashKey(key));
-        }
       } else if (write.type === 'deleteRange') this.#dropRange(write.gte, write.lt, generation);
       else this.dropRegion(write.region, generation);
     }

@@ -14,7 +14,6 @@ import type {
   KvCursor,
   KvSpan,
 } from '../engine.ts';
-import { putCount, putKey } from '../puts.ts';
 import { Gaps } from './gaps.ts';
 import { Prewarmer } from './prewarmer.ts';
 import { Remainder, type RangeSource, type View } from './remainder.ts';
@@ -390,18 +389,11 @@ class CachedEngine implements KvEngine {
       } else if (operation.type === 'delete') {
         this.#gaps?.noteDelete(operation.key);
         this.#dropKey(operation.key);
-      } else if (operation.type === 'put') this.#notePut(operation.key);
-      else if (
-        operation.type === 'puts' &&
-        (!this.#ranges.isEmpty || this.#gaps?.isEmpty === false)
-      )
-        for (let i = 0; i < putCount(operation); i++) this.#notePut(putKey(operation, i));
+      } else if (operation.type === 'put') {
+        this.#gaps?.notePut(operation.key);
+        this.#dropKey(operation.key);
+      }
     }
-  }
-
-  #notePut(key: Uint8Array): void {
-    this.#gaps?.notePut(key);
-    this.#dropKey(key);
   }
 
   #dropKey(key: Uint8Array): void {

@@ -1,7 +1,7 @@
 import { compareBytes } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
-import type { KvBatch, KvPuts } from '../engine.ts';
-import { isBulkWrite, putCount, putKey } from '../puts.ts';
+import type { KvBatch } from '../engine.ts';
+import { isBulkWrite } from '../batch.ts';
 
 const length = 1024;
 
@@ -18,21 +18,9 @@ export class WriteLog {
   add(number: number, batch: KvBatch): void {
     for (const operation of batch) {
       assert(!isBulkWrite(operation), 'the read cache lies beneath the layers');
-      if (operation.type === 'puts') this.#addPuts(number, operation);
-      else if (operation.type === 'deleteRange') this.#addOne(number, operation.gte, operation.lt);
+      if (operation.type === 'deleteRange') this.#addOne(number, operation.gte, operation.lt);
       else this.#addOne(number, operation.key, undefined);
     }
-  }
-
-  /**
-   * Records a batch of packed puts. If the batch is larger than the log, only its last puts are recorded,
-   * because the earlier ones would be overwritten at once.
-   */
-  #addPuts(number: number, puts: KvPuts): void {
-    const count = putCount(puts);
-    const first = Math.max(0, count - length);
-    for (let i = first; i < count; i++) this.#addOne(number, putKey(puts, i), undefined);
-    if (first > 0) this.#droppedUpTo = number;
   }
 
   #addOne(number: number, gte: Uint8Array, lt: Uint8Array | undefined): void {

@@ -1,7 +1,7 @@
 import { compareBytes, emptyBytes, isThemisError } from '@themisdb/base';
 import { failShared } from '@themisdb/base/shared-state';
 import type { KvBatch, KvEngine, KvEntry, KvOperation, KvRange, KvSnapshot } from '../engine.ts';
-import { eachOperation } from '../puts.ts';
+import { plainOperations } from '../batch.ts';
 import { boundedScan, compareAt } from '../runs/block.ts';
 import type { Regions } from '../runs/pack.ts';
 import { SortedMap } from '../sorted-map.ts';
@@ -101,7 +101,7 @@ export class DeltaCache {
     this.#batches++;
     if (this.#deltas.size === 0) return;
     const changed = new Set<CachedDelta>();
-    for (const write of eachOperation(batch)) {
+    for (const write of plainOperations(batch)) {
       const delta = this.#noteWrite(write);
       if (delta !== undefined && delta.versions.length > 0) changed.add(delta);
     }

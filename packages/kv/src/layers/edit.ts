@@ -1,8 +1,7 @@
 import { compareBytes, concatBytes, emptyBytes, equalBytes } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
-import type { KvEngine, KvOperation, KvPuts } from '../engine.ts';
+import type { KvEngine, KvOperation } from '../engine.ts';
 import { filterHash, filterMayHave } from '../key-filter.ts';
-import { eachOperation } from '../puts.ts';
 import { keyAfter, removalMarker } from '../runs/block.ts';
 import type { Placement } from '../runs/run-format.ts';
 import {
@@ -39,7 +38,7 @@ import type { RunFile, RunFiles } from './run-files.ts';
 /** Collects one batch for the inner engine, and the manifest that holds once it is written. */
 export class Edit {
   manifest: Manifest;
-  readonly writes: (KvOperation | KvPuts)[] = [];
+  readonly writes: KvOperation[] = [];
   /** The ranges that were deleted from regions with layers. */
   readonly deleted: Span[] = [];
   /** The change in the number of extents, for each file that has had one added or removed. */
@@ -241,7 +240,7 @@ export class Edit {
 
   /** The keys that a region had before its first layer are its delta of generation 0. */
   async #plainLayers(prefix: Uint8Array): Promise<Layer[]> {
-    const isWritten = [...eachOperation(this.writes)].some(
+    const isWritten = this.writes.some(
       (write) => write.type === 'put' && prefix.every((byte, i) => write.key[i] === byte),
     );
     return isWritten || !(await isEmpty(this.#inner, spanOf(prefix))) ? [new Delta(0, false)] : [];

@@ -18,7 +18,6 @@ import type {
   KvEntry,
   KvOperation,
   KvPiece,
-  KvPuts,
   KvRange,
   KvSnapshot,
   KvStats,
@@ -33,14 +32,7 @@ import type {
   KvWrite,
 } from '../engine.ts';
 import { scanBatchBytes } from '../engine.ts';
-import { eachOperation } from '../puts.ts';
-import {
-  blockOf,
-  compareAt,
-  entriesOfBlock,
-  scanBlocks,
-  withoutTombstones,
-} from '../runs/block.ts';
+import { compareAt, entriesOfBlock, scanBlocks, withoutTombstones } from '../runs/block.ts';
 import { BlockMerge, liveBlocks } from '../runs/merge.ts';
 import { piecesOf } from '../runs/pack.ts';
 import { scanMap } from '../sorted-map.ts';
@@ -360,7 +352,6 @@ export class LayeredEngine implements KvEngine {
               edit.linked(write.from, write.region, write.header),
               batch[n - 1],
             );
-          else if (write.type === 'puts') this.#applyPuts(edit, write);
           else this.#apply(edit, write);
         }
       });
@@ -498,14 +489,6 @@ export class LayeredEngine implements KvEngine {
     if (write.type === 'put')
       this.maintenance.notePlainPut(write.key, this.settings.regionBytes(write.key));
     edit.writes.push(write);
-  }
-
-  /** The puts are packed again, so that the row cache beneath knows them for bulk work and does not admit them. */
-  #applyPuts(edit: Edit, puts: KvPuts): void {
-    const start = edit.writes.length;
-    for (const put of eachOperation([puts])) this.#apply(edit, put);
-    const packed = blockOf(edit.writes.splice(start) as KvEntry[]);
-    edit.writes.push({ type: 'puts', ...packed });
   }
 
   /** Returns the extent of a piece. If a merge has dropped its file since, a new one is added to `created`. */

@@ -16,7 +16,6 @@ import type {
   KvCursor,
   KvSpan,
 } from '../engine.ts';
-import { eachOperation, operationCount } from '../puts.ts';
 import { unpackRun } from '../runs/pack.ts';
 import { scanMap, SortedMap } from '../sorted-map.ts';
 import { isRemovalMarker } from '../runs/block.ts';
@@ -111,7 +110,7 @@ class Engine implements MemoryEngine {
     for (const operation of batch) apply(this.#map, operation);
     if (this.#durable !== undefined) this.#unflushed.push(batch);
     this.#batches++;
-    this.#operations += operationCount(batch);
+    this.#operations += batch.length;
   }
 
   snapshot(): KvSnapshot {
@@ -182,9 +181,6 @@ class Engine implements MemoryEngine {
 
 function apply(map: SortedMap<Uint8Array>, operation: KvWrite): void {
   switch (operation.type) {
-    case 'puts':
-      for (const put of eachOperation([operation])) apply(map, put);
-      return;
     case 'ingest':
       for (const each of unpackRun(operation)) apply(map, each);
       return;

@@ -6,7 +6,7 @@ import type { BatchOrigin, KvBatch, KvEngine, KvEntry, KvRange } from '../engine
 import { isManifestKey, keyOfInner } from '../layers/inner-keys.ts';
 import type { View } from '../layers/layer-store.ts';
 import { LayeredEngine } from '../layers/layered-engine.ts';
-import { eachOperation } from '../puts.ts';
+import { plainOperations } from '../batch.ts';
 import type { OwnerCalls, Page, PageRequest } from './base.ts';
 import { FeedWriter, type FeedOptions, type FeedPosition } from './feed.ts';
 import { recordType, writeBuffered, writeOperations, writeUnbuffered } from './records.ts';
@@ -181,7 +181,7 @@ export class Mirrors implements BufferObserver {
     this.#append(recordType.edited, (out) => {
       this.#lastEditedBase = this.#addBase(this.#members);
       out.varint(this.#lastEditedBase);
-      writeOperations(out, eachOperation(writes), needsValue);
+      writeOperations(out, plainOperations(writes), needsValue);
     });
   }
 

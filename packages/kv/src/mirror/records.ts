@@ -11,7 +11,7 @@
 // A batch is its origin, if it has one, followed by the writes that do not follow from the origin.
 import { emptyBytes, prefixEnd, type ByteReader, type ByteWriter } from '@themisdb/base';
 import type { BatchOrigin, KvBatch, KvOperation } from '../engine.ts';
-import { eachOperation, isBulkWrite } from '../puts.ts';
+import { plainOperations, isBulkWrite } from '../batch.ts';
 
 export const recordType = { added: 0, sealed: 1, edited: 2, drained: 3, notice: 4 } as const;
 
@@ -57,7 +57,7 @@ export function writeBuffered(
   batch: KvBatch,
   origin: BatchOrigin | undefined,
 ): void {
-  writeOperations(out, eachOperation(batch.slice(origin?.writes)), always);
+  writeOperations(out, plainOperations(batch.slice(origin?.writes)), always);
   writeOrigin(out, origin);
 }
 
@@ -86,7 +86,7 @@ function writeOrigin(out: ByteWriter, origin: BatchOrigin | undefined): void {
 function* asDeletions(batch: KvBatch): Iterable<KvOperation> {
   for (const { region } of batch.filter(isBulkWrite))
     yield { type: 'deleteRange', gte: region, lt: prefixEnd(region)! };
-  for (const operation of eachOperation(batch))
+  for (const operation of plainOperations(batch))
     yield operation.type === 'put' ? { type: 'delete', key: operation.key } : operation;
 }
 

@@ -58,20 +58,8 @@ export class EffectsWriter {
     this.#records(command, at, written, changes);
     this.#entries(command, written);
     this.#effects.points?.write(command, at.version, written);
-    return { written, undo: this.writeCountsAndIdempotencyRecords(command, at, written) };
-  }
-
-  /**
-   * Writes the idempotency records and entity counts. This is a separate method because bulk inserts use
-   * it too.
-   */
-  writeCountsAndIdempotencyRecords(
-    command: CommandWriter,
-    at: CommitTimestamps,
-    written: Written[],
-  ): () => void {
     this.#idempotencyRecords(command, at.version, written);
-    return this.#counts(command);
+    return { written, undo: this.#counts(command) };
   }
 
   /** Call this once the effect is visible. */

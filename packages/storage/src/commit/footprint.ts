@@ -1,11 +1,4 @@
-import {
-  keyText,
-  rangeOf,
-  space,
-  type KeySpace,
-  type KeyText,
-  type TextRange,
-} from '../format/keys.ts';
+import { type KeyText, type TextRange } from '../format/keys.ts';
 import { mergeOverlapping } from './read-set.ts';
 import type { Effects } from './validation.ts';
 
@@ -61,7 +54,7 @@ export class Footprint {
 }
 
 /** Returns a transaction's writes and validated reads. */
-export function footprintOf(effects: Effects, space: KeySpace): Footprint {
+export function footprintOf(effects: Effects): Footprint {
   const keys = new Set<KeyText>(effects.guards);
   const ranges: TextRange[] = [];
   effects.reads?.forEach(
@@ -70,19 +63,17 @@ export function footprintOf(effects: Effects, space: KeySpace): Footprint {
   );
   forEachWritten(
     effects,
-    space,
     (key) => keys.add(key),
     (range) => ranges.push(range),
   );
   return new Footprint(keys, ranges);
 }
 
-/** Returns only the keys that a transaction writes. It leaves out a bulk insert, which would cover its whole collection. */
-export function footprintOfWrites(effects: Effects, space: KeySpace): Footprint {
+/** Returns only the keys that a transaction writes. */
+export function footprintOfWrites(effects: Effects): Footprint {
   const keys = new Set<KeyText>();
   forEachWritten(
     effects,
-    space,
     (key) => keys.add(key),
     () => undefined,
   );
@@ -90,11 +81,10 @@ export function footprintOfWrites(effects: Effects, space: KeySpace): Footprint 
 }
 
 /** Whether the transaction writes to any key in the footprint. */
-export function writesInto(effects: Effects, space: KeySpace, footprint: Footprint): boolean {
+export function writesInto(effects: Effects, footprint: Footprint): boolean {
   let isTouched = false;
   forEachWritten(
     effects,
-    space,
     (key) => (isTouched ||= footprint.has(key)),
     (range) => (isTouched ||= footprint.hasPartOf(range)),
   );
@@ -103,19 +93,12 @@ export function writesInto(effects: Effects, space: KeySpace, footprint: Footpri
 
 function forEachWritten(
   { writeBuffer, locks, points }: Effects,
-  keys: KeySpace,
   onKey: (key: KeyText) => void,
   onRange: (range: TextRange) => void,
 ): void {
   locks?.keys.forEach(onKey);
   locks?.ranges.forEach(onRange);
   points?.forEachRange(onRange);
-  if (writeBuffer.bulk !== undefined) {
-    // A bulk insert is approximated by its whole collection.
-    const { gte, lt } = rangeOf(keys.owned(space.record, writeBuffer.bulk.collection.id));
-    onRange({ gte: keyText(gte), lt: keyText(lt) });
-    return;
-  }
   writeBuffer.records.forEach(({ text }) => onKey(text));
   writeBuffer.entries.forEach(({ text }) => onKey(text));
 }

@@ -64,7 +64,7 @@ export async function sortPiece(
     const { bytes, places } = block;
     writer.addBlock(block, 0);
     for (let at = 0; at < places.length; at += 4)
-      statistics.notePut(indexId, bytes, places[at]!, places[at + 1]!, 0);
+      statistics.notePut(indexId, bytes, places[at]!, places[at + 1]!);
     if (writer.bytes >= sentFileBytes(limits)) await onFile(writer.finish());
   }
   if (writer.bytes > 0) await onFile(writer.finish());

@@ -1,9 +1,8 @@
 // The write buffer, the read set and lock modes, for `@themisdb/coordinator`. Of the other packages, only tests may import this entry point.
-export { BulkInsert } from './bulk-insert.ts';
 export type { ShardContext } from './context.ts';
 export { type KeyChoice, keyExists, keyOfNew, mergePatch, toStored } from './document.ts';
 export { changeOf, type RecordWrite } from './effects-writer.ts';
-export { RowBatch, rowFields } from './encoded-rows.ts';
+export { RowBatch, type RowPlace } from './encoded-rows.ts';
 export { EntrySorter, lineBytes, lineOf } from './entry-sorter.ts';
 export { Footprint, footprintOf, footprintOfWrites, writesInto } from './footprint.ts';
 export { addRecords, mustExist, notUnique } from './index-build.ts';
@@ -16,10 +15,8 @@ export {
   withWeaker,
 } from './lock-modes.ts';
 export { mergeScan } from './merge-scan.ts';
-export { type PackedRows, packRows, tokenOfRow } from './packed-rows.ts';
 export { mergeOverlapping, ReadSet } from './read-set.ts';
 export { modeOfAssignment, modeOfRecord } from './row-lock-modes.ts';
-export { RowTable } from './row-table.ts';
 export type { Effects, Locking } from './validation.ts';
 export {
   bufferedEvents,

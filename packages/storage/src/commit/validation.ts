@@ -6,7 +6,7 @@ import { keyText, type KeyText, type TextRange } from '../format/keys.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
 import type { ShardContext } from './context.ts';
 import type { ReadSet } from './read-set.ts';
-import type { BulkWrites, WriteBuffer } from './write-buffer.ts';
+import type { WriteBuffer } from './write-buffer.ts';
 import { mustBeLive } from '../format/timed-keys.ts';
 import type { StagedShare } from '../contract/staging.ts';
 import type { ChangeRecord } from '../format/change-codec.ts';
@@ -79,7 +79,7 @@ export class Validation {
   }
 
   run(): void {
-    const { view, writeBuffer, reads, guards, idempotencyRecords } = this.#effects;
+    const { view, reads, guards, idempotencyRecords } = this.#effects;
     const { recent, prepared, keys } = this.#context;
     for (const key of idempotencyRecords.keys())
       mustBeLive(idempotencyPeriod(key), this.#context.clock.last);
@@ -89,9 +89,7 @@ export class Validation {
     const from = view.index;
     if (recent.isForgotten(from)) this.#conflict('it was open for too long, or the leader changed');
     if (recent.lastIndex <= from) return;
-    for (const id of writeBuffer.bulk === undefined
-      ? this.#validateWriteBuffer(from)
-      : this.#validateBulk(writeBuffer.bulk, from)) {
+    for (const id of this.#validateWriteBuffer(from)) {
       const text = keys.definitionText(id);
       if (recent.changedSince(text, from))
         this.#conflict('the definition of a collection it wrote to was changed');
@@ -123,12 +121,6 @@ export class Validation {
       collections.add(index.collectionId);
     });
     return collections;
-  }
-
-  #validateBulk(bulk: BulkWrites, from: number): Iterable<number> {
-    const { collection } = bulk;
-    if (bulk.isChangedSince(from)) this.#conflict(changedEntity(collection));
-    return [collection.id];
   }
 
   #conflict(why: string): never {

@@ -1,7 +1,7 @@
 import { appended, assert, noItems } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
-import type { Timestamp, WriteResult } from '../contract/transaction.ts';
+import type { WriteResult } from '../contract/transaction.ts';
 import { keyText, space, spaceOf, type KeyText } from '../format/keys.ts';
 import {
   BufferedRecord,
@@ -9,10 +9,7 @@ import {
   type CommittedRecord,
   type VersionCell,
 } from '../format/record.ts';
-import type { CommandBlock } from '../format/command.ts';
-import type { Written } from '../mvcc/recent-writes.ts';
 import { SortedTexts } from '../mvcc/sorted-texts.ts';
-import type { AcceptedRows } from './packed-rows.ts';
 import type { ChangeRecord } from '../format/change-codec.ts';
 
 /** A buffered write. The text of its key is computed on demand. */
@@ -162,57 +159,25 @@ export class PendingEntry extends Pending {
  * that failed halfway.
  */
 export class WriteBuffer {
-  readonly #records: PendingMap<PendingRecord>;
-  readonly #entries: PendingMap<PendingEntry>;
-  #bulk: BulkWrites | undefined;
+  readonly records: PendingMap<PendingRecord>;
+  readonly entries: PendingMap<PendingEntry>;
   /** Set once a published table is written. */
   events: PendingEvents | undefined;
   /** Bytes the writes will take in the log, roughly. */
   bytes = 0;
 
   constructor(commands: Commands = unnumbered) {
-    this.#records = new PendingMap(commands);
-    this.#entries = new PendingMap(commands);
-  }
-
-  get records(): PendingMap<PendingRecord> {
-    if (this.#bulk !== undefined) this.#unpack(this.#bulk);
-    return this.#records;
-  }
-
-  get entries(): PendingMap<PendingEntry> {
-    if (this.#bulk !== undefined) this.#unpack(this.#bulk);
-    return this.#entries;
+    this.records = new PendingMap(commands);
+    this.entries = new PendingMap(commands);
   }
 
   /** The number of records and index entries that are held as objects. */
   get items(): number {
-    return this.#records.size + this.#entries.size;
+    return this.records.size + this.entries.size;
   }
 
   get isEmpty(): boolean {
-    return this.#bulk === undefined && this.#records.isEmpty && this.#entries.isEmpty;
-  }
-
-  /**
-   * The buffered bulk insert, as long as the transaction has written nothing else. Accessing `records` or
-   * `entries` unpacks it into individual writes.
-   */
-  get bulk(): BulkWrites | undefined {
-    return this.#bulk;
-  }
-
-  setBulk(bulk: BulkWrites): void {
-    assert(this.isEmpty, 'rows are inserted before all else');
-    this.#bulk = bulk;
-  }
-
-  #unpack(bulk: BulkWrites): void {
-    this.#bulk = undefined;
-    bulk.unpack(
-      (record) => this.#records.append(record),
-      (entry) => this.#entries.append(entry),
-    );
+    return this.records.isEmpty && this.entries.isEmpty;
   }
 
   mark(): WriteBufferMark {
@@ -270,23 +235,6 @@ interface WriteVisitor {
 const visitRecord = (record: PendingRecord, visitor: WriteVisitor): void =>
   visitor.addRecord(record);
 const visitEntry = (entry: PendingEntry, visitor: WriteVisitor): void => visitor.addEntry(entry);
-
-/** The inserts of one batch, stored without an object per row. */
-export interface BulkWrites {
-  readonly collection: CollectionInfo;
-  readonly batch: AcceptedRows;
-  unpack(record: (each: PendingRecord) => void, entry: (each: PendingEntry) => void): void;
-  build(timestamp: Timestamp): BuiltBulk;
-  /** Whether any of the records was written after the given log index. */
-  isChangedSince(index: number): boolean;
-}
-
-export interface BuiltBulk {
-  readonly writes: CommandBlock;
-  readonly written: Written;
-  readonly changes: Uint8Array;
-  readonly applied: () => void;
-}
 
 /** The events of a transaction (`row-events.ts`). It is immutable, so that a savepoint only has to keep it. */
 export interface PendingEvents {

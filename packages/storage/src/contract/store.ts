@@ -24,7 +24,6 @@ import {
   type RowEncoder,
   type RowEncoderOptions,
   type RowPart,
-  type Rows,
   type StoredRecord,
   type Timestamp,
   type Transaction,
@@ -198,7 +197,7 @@ export interface Store {
   ): Promise<Result>;
 
   /**
-   * Returns an encoder for `TableWriter.insertRows`, or undefined if documents must be decoded for
+   * Returns an encoder for `RowLoader.addRows`, or undefined if documents must be decoded for
    * validation, because the collection holds edges, has rules, or has an index that is unique or checks
    * documents. Use `insertMany` in that case.
    */
@@ -212,7 +211,10 @@ export interface Store {
    * Returns undefined if one shard holds the whole collection, or if an insert involves other entities or
    * shards, as it does with a unique or global index, a foreign key, or a time series.
    */
-  splitRows(collection: CollectionInfo, rows: Rows): readonly RowPart[] | undefined;
+  splitRows(
+    collection: CollectionInfo,
+    rows: readonly ValueObject[],
+  ): readonly RowPart[] | undefined;
 
   readonly statistics: StoreStatistics;
 

@@ -602,11 +602,6 @@ export interface TableWriter extends OpenTable {
     documents: readonly ValueObject[],
     options?: BatchOptions,
   ): Promise<(WriteResult | { readonly error: unknown })[]>;
-  /**
-   * A much faster `insertMany` for rows from a `RowEncoder`. Use one transaction per batch. Returns
-   * undefined for each inserted row, and the error for each rejected one.
-   */
-  insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]>;
   /** Whether the rules of a collection permit `beginLoad`. See `allowsLoads`. */
   canLoad(hasDefaults?: boolean): boolean;
   /** Begins a bulk insert into a collection that passes `canLoad`. */
@@ -814,7 +809,7 @@ export interface RefusedRow {
 }
 
 /**
- * Collects documents for a bulk insert in their stored encoding. `tryAddJson` encodes JSON text
+ * Collects documents for a load in their stored encoding. `tryAddJson` encodes JSON text
  * directly. If it returns false, parse the text and call `addDocument`.
  */
 export interface RowEncoder {
@@ -834,17 +829,9 @@ export interface RowEncoderOptions {
   readonly attributesMax?: number | undefined;
 }
 
-/**
- * A batch of encoded rows. It can be inserted more than once, for example when retrying after a
- * conflict.
- */
+/** A batch of encoded rows, for `RowLoader.addRows`. */
 export interface EncodedRows {
-  readonly collection: CollectionInfo;
-  readonly count: number;
-  /** Row number `i`, decoded. */
-  document(i: number): ValueObject;
-  /** Returns a copy that has only the rows with these numbers. */
-  select(positions: readonly number[]): EncodedRows;
+  documents(): ValueObject[];
 }
 
 /** Documents to insert, either parsed or encoded. */
@@ -856,7 +843,7 @@ export interface RowPart {
   readonly token: bigint;
   /** The number of each row in the batch, in ascending order. */
   readonly positions: readonly number[];
-  readonly rows: Rows;
+  readonly rows: readonly ValueObject[];
 }
 
 export interface IdempotencyRecord {

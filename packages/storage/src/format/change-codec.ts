@@ -3,7 +3,6 @@ import { getU32, getU64, setU32, setU64 } from './codec/integers.ts';
 import { themisError, uuidFromBytes, writeUuid, type Uuid } from '@themisdb/protocol';
 import type { Change } from '../contract/store.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import { recordKeyBytes, uuidOffsetInRecordKey } from './keys.ts';
 
 /** The change feed shows a `rename` as a `rewrite` under the collection's old name. */
 export type ChangeOperation = Change['operation'] | 'rename';
@@ -124,26 +123,6 @@ function writeExtras(
     at += 4 + detail!.length;
   }
   setU32(out, headerBytes + 1, at - headerBytes);
-}
-
-/** Encodes the changes of a bulk insert. `keys` is the concatenation of the record keys. */
-export function encodeInserts(
-  timestamp: Timestamp,
-  collectionId: number,
-  { keys, accepted }: { readonly keys: Uint8Array; readonly accepted: readonly number[] },
-): Uint8Array {
-  const out = new Uint8Array(headerBytes + accepted.length * changeBytes);
-  setU64(out, 4, timestamp);
-  let at = headerBytes;
-  for (const row of accepted) {
-    const from = row * recordKeyBytes + uuidOffsetInRecordKey();
-    out[at] = operations.indexOf('insert') + 1;
-    setU32(out, at + 1, collectionId);
-    for (let j = 0; j < 16; j++) out[at + 5 + j] = keys[from + j]!;
-    at += changeBytes;
-  }
-  setU32(out, 0, crc32c(out, 4));
-  return out;
 }
 
 /** Returns the offset of the first change. */

@@ -57,23 +57,7 @@ export interface Command {
 }
 
 /** The size of the header before the first operation. */
-export const commandHeaderBytes = 9;
-
-/**
- * A buffer of puts that are already encoded in command format, with their offsets (see `KvPuts`). The buffer
- * starts with free space for the command header. The command takes ownership of it.
- */
-export interface CommandBlock {
-  readonly out: ByteWriter;
-  readonly places: Uint32Array;
-}
-
-/** Writes the type and key length of a put, and returns the offset at which the key starts. */
-export function startPut(out: ByteWriter, keyBytes: number): number {
-  out.u8(type.put);
-  out.varint(keyBytes);
-  return out.length;
-}
+const commandHeaderBytes = 9;
 
 /** Builds a command in two forms at once: its encoded bytes, and the equivalent engine operations. */
 export class CommandWriter {
@@ -83,21 +67,14 @@ export class CommandWriter {
   readonly #start: number;
   /** The operations that `operationsOf` would decode. */
   readonly #operations: KvWrite[] = [];
-  readonly #block: CommandBlock | undefined;
   #changes: Uint8Array | undefined;
 
-  /** `sizeHint` is the expected size in bytes. If `block` is given, the command is built in its buffer. */
-  constructor(timestamp: Timestamp, sizeHint: number, block?: CommandBlock) {
-    this.#out = block?.out ?? arenaFor(sizeHint + 64);
-    this.#start = block === undefined ? this.#out.length : 0;
-    const { length } = this.#out;
-    this.#out.length = this.#start;
+  /** `sizeHint` is the expected size in bytes. */
+  constructor(timestamp: Timestamp, sizeHint: number) {
+    this.#out = arenaFor(sizeHint + 64);
+    this.#start = this.#out.length;
     this.#out.u8(commandFormat);
     this.#out.u64(timestamp);
-    if (block === undefined) return;
-    this.#out.length = length;
-    this.#block = block;
-    this.#operations.push({ type: 'puts', bytes: this.#out.bytes, places: block.places });
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
@@ -165,8 +142,6 @@ export class CommandWriter {
   finish(): Command {
     const payload = this.#out.subarray(this.#start);
     assert(payload[0] === commandFormat, 'a command starts with its format');
-    if (this.#block !== undefined)
-      this.#operations[0] = { type: 'puts', bytes: payload, places: this.#block.places };
     return {
       payload,
       operations: this.#operations,

@@ -27,18 +27,12 @@ export class IndexStatisticsCache {
     if (!isUnique) sketch.add(hashOf(key, ownedPrefixBytes, key.length - ownerBytes));
   }
 
-  /** Records that a commit added an entry whose key is `bytes[start, end)`. */
-  notePut(
-    indexId: number,
-    bytes: Uint8Array,
-    start: number,
-    end: number,
-    prefixBytes: number = ownedPrefixBytes,
-  ): void {
+  /** Records an entry whose key, without the prefix of its index, is `bytes[start, end)`. */
+  notePut(indexId: number, bytes: Uint8Array, start: number, end: number): void {
     const sketch = this.#sketch(indexId);
     sketch.entries++;
     sketch.added++;
-    sketch.add(hashOf(bytes, start + prefixBytes, end - ownerBytes));
+    sketch.add(hashOf(bytes, start, end - ownerBytes));
   }
 
   /** Records that a commit updated or removed a record. */

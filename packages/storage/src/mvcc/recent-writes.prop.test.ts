@@ -1,11 +1,8 @@
-import { setImmediate } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { MemoryBudget, Prng } from '@themisdb/base';
 import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import type { KeyText } from '../format/keys.ts';
-import { RecentWrites, writtenKeyBytes, type Written, type WrittenKeys } from './recent-writes.ts';
+import { RecentWrites, writtenKeyBytes } from './recent-writes.ts';
 
 // Compares commits, rollbacks and pruning with a model that keeps a plain list of all writes.
 test.each(seedsByEffort(1, 3, 6))('agrees with a list of all writes, seed %i', longTest, (seed) => {
@@ -28,7 +25,7 @@ test.each(seedsByEffort(1, 3, 6))('agrees with a list of all writes, seed %i', l
       log.push(entry);
       recent.record(
         index,
-        prng.chance(0.3) && keys.length > 1 ? [inOne(keys)] : keys.map((text) => ({ text })),
+        keys.map((text) => ({ text })),
         'range' in entry ? [entry.range!] : [],
       );
     } else if (kind === 4 && log.length > 0) {
@@ -62,16 +59,6 @@ test.each(seedsByEffort(1, 3, 6))('agrees with a list of all writes, seed %i', l
   }
 });
 
-function inOne(keys: readonly KeyText[]): Written {
-  const all: WrittenKeys = {
-    bytes: 0,
-    count: keys.length,
-    has: (text) => keys.includes(text),
-    forEach: (visit) => keys.forEach(visit),
-  };
-  return { text: keys[0]!, all };
-}
-
 test('past the limit the oldest commits are forgotten', () => {
   const recent = new RecentWrites(new MemoryBudget(10 * writtenKeyBytes));
   for (let index = 1; index <= 5; index++) {
@@ -83,26 +70,6 @@ test('past the limit the oldest commits are forgotten', () => {
   expect(recent.isForgotten(3)).toBe(false);
   expect(recent.changedSince('5.0' as KeyText, 4)).toBe(true);
 });
-
-test(
-  'the buffers of bulk writes count against the budget, and are freed with their commit',
-  longTest,
-  async () => {
-    const recent = new RecentWrites(new MemoryBudget(2_500_000));
-    const commits = [1, 2, 3].map((index) => {
-      const all = { count: 1, bytes: 1_000_000, has: () => false, forEach: () => {} };
-      recent.record(index, [{ text: 'k' as KeyText, all }], []);
-      return new WeakRef(all);
-    });
-    expect([recent.isForgotten(0), recent.isForgotten(1)]).toEqual([true, false]);
-    // A weak reference keeps its target until the current task ends.
-    await setImmediate();
-    setFlagsFromString('--expose-gc');
-    (runInNewContext('gc') as () => void)();
-    expect(commits.map((each) => each.deref() !== undefined)).toEqual([false, true, true]);
-    expect(recent.size).toBe(2);
-  },
-);
 
 test('a list for a handover leaves out the older commits whose keys exceed its bytes', () => {
   const recent = new RecentWrites();

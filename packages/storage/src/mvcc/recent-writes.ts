@@ -6,18 +6,6 @@ import { SortedTexts } from './sorted-texts.ts';
 /** A written key. Its text may be computed lazily. */
 export interface Written {
   readonly text: KeyText;
-  /** All keys of a bulk write; `text` is one of them. */
-  readonly all?: WrittenKeys | undefined;
-}
-
-/** The keys of a bulk write, with their own lookup structure. */
-export interface WrittenKeys {
-  readonly count: number;
-  /** The size of the buffers that this object keeps alive. */
-  readonly bytes: number;
-  /** May return a false positive for another key of the same entity. */
-  has(text: KeyText): boolean;
-  forEach(visit: (text: KeyText) => void): void;
 }
 
 /** The commits after the log index `floor`, each with its index, its keys and the bounds of its ranges. */
@@ -32,8 +20,6 @@ export type RecentCommits = {
 
 interface Commit {
   readonly index: number;
-  readonly count: number;
-  readonly bytes: number;
   written: readonly Written[];
   readonly ranges: readonly TextRange[];
 }
@@ -58,14 +44,11 @@ export class RecentWrites {
   #commits: Commit[] = [];
   #head = 0;
   #size = 0;
-  #bytes = 0;
   readonly #latest = new Map<KeyText, number>();
   readonly #sorted = new SortedTexts<number>();
   /** The positions in `#commits` up to which commits have been added to `#latest` and to `#sorted`. */
   #mappedUpTo = 0;
   #sortedUpTo = 0;
-  /** The few entries of `#commits` that have `WrittenKeys`. They are not indexed in `#latest`. */
-  #withKeys: Commit[] = [];
   /** The few entries of `#commits` that wrote whole ranges. */
   #withRanges: Commit[] = [];
   #floor = 0;
@@ -100,17 +83,16 @@ export class RecentWrites {
     return this.#commits[this.#commits.length - 1]?.index ?? 0;
   }
 
+  get #bytes(): number {
+    return this.#size * writtenKeyBytes;
+  }
+
   record(index: number, written: readonly Written[], ranges: readonly TextRange[]): void {
     assert(index > this.lastIndex, 'commits are remembered in log order');
-    const count = countOf(written);
-    let bytes = count * writtenKeyBytes;
-    for (const { all } of written) if (all !== undefined) bytes += all.bytes;
-    const commit = { index, count, bytes, written, ranges };
+    const commit = { index, written, ranges };
     this.#commits.push(commit);
-    this.#size += count;
-    this.#bytes += bytes;
+    this.#size += written.length;
     if (ranges.length > 0) this.#withRanges.push(commit);
-    if (count > written.length) this.#withKeys.push(commit);
     if (this.#bytes <= Math.min(uncheckedBytes, this.#budget.bytesMax)) return;
     const bytesMax = this.#budget.bytesFor(this);
     while (this.#bytes > bytesMax && this.#commits.length - this.#head > 1) {
@@ -122,12 +104,10 @@ export class RecentWrites {
   undo(index: number): void {
     this.#commits = this.#commits.slice(this.#head).filter((commit) => commit.index < index);
     this.#head = this.#mappedUpTo = this.#sortedUpTo = 0;
-    this.#size = this.#commits.reduce((sum, { count }) => sum + count, 0);
-    this.#bytes = this.#commits.reduce((sum, { bytes }) => sum + bytes, 0);
+    this.#size = this.#commits.reduce((sum, { written }) => sum + written.length, 0);
     this.#latest.clear();
     this.#sorted.clear();
     this.#withRanges = this.#withRanges.filter((commit) => commit.index < index);
-    this.#withKeys = this.#withKeys.filter((commit) => commit.index < index);
   }
 
   /**
@@ -145,18 +125,17 @@ export class RecentWrites {
     let keys = 0;
     let bytes = 0;
     for (; first > this.#head; first--) {
-      const { count, written, ranges } = this.#commits[first - 1]!;
-      keys += count + 1;
+      const { written, ranges } = this.#commits[first - 1]!;
+      keys += written.length + 1;
       if (keys > keysMax) break;
-      forEachText(written, (text) => (bytes += text.length));
+      for (const { text } of written) bytes += text.length;
       for (const { gte, lt } of ranges) bytes += gte.length + lt.length;
       if (bytes > bytesMax) break;
     }
     return {
       floor: first > this.#head ? this.#commits[first - 1]!.index : this.#floor,
       commits: this.#commits.slice(first).map(({ index, written, ranges }) => {
-        const keys: KeyText[] = [];
-        forEachText(written, (text) => keys.push(text));
+        const keys = written.map(({ text }) => text);
         return [index, keys, ranges.map(({ gte, lt }) => [gte, lt] as const)];
       }),
     };
@@ -214,8 +193,6 @@ export class RecentWrites {
     }
     if (this.#withRanges.length > 0)
       this.#withRanges = this.#withRanges.filter((commit) => commit.index > index);
-    if (this.#withKeys.length > 0)
-      this.#withKeys = this.#withKeys.filter((commit) => commit.index > index);
     if (index > this.#floor) this.#floor = index;
     this.#strip();
   }
@@ -229,9 +206,7 @@ export class RecentWrites {
     for (let i = this.#commits.length - 1; i >= this.#head; i--) {
       const commit = this.#commits[i]!;
       if (commit.index <= this.#strippedIndex) break;
-      commit.written = commit.written.map((each) =>
-        each.all === undefined ? { text: each.text } : each,
-      );
+      commit.written = commit.written.map(({ text }) => ({ text }));
     }
     this.#strippedIndex = this.lastIndex;
   }
@@ -246,8 +221,6 @@ export class RecentWrites {
     this.#map();
     const latest = this.#latest.get(key);
     if (latest !== undefined && latest > index) return true;
-    for (const commit of this.#withKeys)
-      if (commit.index > index && hasKey(commit, key)) return true;
     for (const commit of this.#withRanges)
       if (commit.index > index)
         for (const { gte, lt } of commit.ranges) if (key >= gte && key < lt) return true;
@@ -279,9 +252,9 @@ export class RecentWrites {
   commitsSince(index: number, keysMax: number): Pick<Commit, 'written' | 'ranges'>[] | undefined {
     const commits: Pick<Commit, 'written' | 'ranges'>[] = [];
     for (let i = this.#commits.length - 1, keys = 0; i >= this.#head; i--) {
-      const { index: at, count, written, ranges } = this.#commits[i]!;
+      const { index: at, written, ranges } = this.#commits[i]!;
       if (at <= index) break;
-      if ((keys += count) > keysMax) return undefined;
+      if ((keys += written.length) > keysMax) return undefined;
       commits.push({ written, ranges });
     }
     return commits.reverse();
@@ -294,7 +267,7 @@ export class RecentWrites {
   #map(): void {
     for (let i = Math.max(this.#mappedUpTo, this.#head); i < this.#commits.length; i++) {
       const { written, index } = this.#commits[i]!;
-      for (const { text, all } of written) if (all === undefined) this.#latest.set(text, index);
+      for (const { text } of written) this.#latest.set(text, index);
     }
     this.#mappedUpTo = this.#commits.length;
   }
@@ -302,42 +275,22 @@ export class RecentWrites {
   #sort(): void {
     for (let i = Math.max(this.#sortedUpTo, this.#head); i < this.#commits.length; i++) {
       const { written, index } = this.#commits[i]!;
-      forEachText(written, (text) => this.#sorted.set(text, index));
+      for (const { text } of written) this.#sorted.set(text, index);
     }
     this.#sortedUpTo = this.#commits.length;
   }
 
   #drop(commit: Commit): void {
-    const { index, count, bytes, written } = commit;
+    const { index, written } = commit;
     // The commit stays in `#commits` for a while, and must not keep its documents alive.
     commit.written = nothingWritten;
-    this.#size -= count;
-    this.#bytes -= bytes;
+    this.#size -= written.length;
     assert(this.#size >= 0, 'a commit is forgotten once');
-    if (this.#head < this.#mappedUpTo) {
-      for (const { text, all } of written)
-        if (all === undefined && this.#latest.get(text) === index) this.#latest.delete(text);
-    }
+    if (this.#head < this.#mappedUpTo)
+      for (const { text } of written)
+        if (this.#latest.get(text) === index) this.#latest.delete(text);
     if (this.#head < this.#sortedUpTo)
-      forEachText(written, (text) => {
+      for (const { text } of written)
         if (this.#sorted.get(text) === index) this.#sorted.delete(text);
-      });
-  }
-}
-
-function countOf(written: readonly Written[]): number {
-  let count = written.length;
-  for (const { all } of written) if (all !== undefined) count += all.count - 1;
-  return count;
-}
-
-function hasKey({ written }: Commit, key: KeyText): boolean {
-  return written.some(({ all }) => all?.has(key) === true);
-}
-
-function forEachText(written: readonly Written[], visit: (text: KeyText) => void): void {
-  for (const each of written) {
-    if (each.all === undefined) visit(each.text);
-    else each.all.forEach(visit);
   }
 }

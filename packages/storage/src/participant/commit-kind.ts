@@ -7,9 +7,9 @@ import type { ShardWriteSet } from './write-set.ts';
 
 export function kindOfWriteSet(
   catalog: CatalogView,
-  { records, entries, points, rows }: ShardWriteSet,
+  { records, entries, points }: ShardWriteSet,
 ): CommitKind {
-  if (rows !== undefined || points.some(({ blocks }) => blocks.length > 0)) return 'adds';
+  if (points.some(({ blocks }) => blocks.length > 0)) return 'adds';
   if (records.length === 0 && entries.some(({ value }) => value !== undefined)) return 'adds';
   return kindOfRecords(
     records.filter(({ key }) => catalog.byId(ownerOf(key))?.namespace !== systemNamespace),
@@ -17,7 +17,6 @@ export function kindOfWriteSet(
 }
 
 export function kindOfEffects({ writeBuffer, points }: Effects): CommitKind {
-  if (writeBuffer.bulk !== undefined) return 'adds';
   for (const { blocks } of points?.parts() ?? []) if (blocks.length > 0) return 'adds';
   if (writeBuffer.records.isEmpty && !writeBuffer.entries.isEmpty) return 'adds';
   const records: Written[] = [];

@@ -1,7 +1,7 @@
 import { appended, noItems, toHex, type Env, type TimerHandle } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { retryError } from '@themisdb/protocol';
-import { keyBytes, keyText, space, spaceOf, type KeySpace, type KeyText } from '../format/keys.ts';
+import { keyBytes, space, spaceOf, type KeySpace, type KeyText } from '../format/keys.ts';
 import { Footprint } from '../commit/footprint.ts';
 import {
   conflictsOf,
@@ -339,9 +339,6 @@ export class LockTable {
     const own = locking?.grant === undefined ? undefined : this.mustHold(locking.grant);
     if (locking?.advisoryGrant !== undefined) this.mustHold(locking.advisoryGrant);
     if (this.isEmpty || (own !== undefined && this.#holders.size === 1)) return;
-    const bulkTable = writeBuffer.bulk?.collection.id;
-    // Reading the records of a bulk insert would unpack it, which is slow.
-    if (bulkTable !== undefined && (reads?.size ?? 0) === 0 && !this.#hasLocksIn(bulkTable)) return;
     const check = (key: KeyText, conflicting: LockModes): void => {
       if (this.isHeldByOther(key, conflicting, own?.session)) throw lockedOut(key);
     };
@@ -445,12 +442,6 @@ export class LockTable {
   /** Returns the version of a row whose lock was released early, until it is applied. */
   proposed(key: KeyText): ProposedRow | undefined {
     return this.#proposed.size === 0 ? undefined : this.#proposed.get(key);
-  }
-
-  #hasLocksIn(collectionId: number): boolean {
-    const prefix = keyText(this.#keys.owned(space.record, collectionId));
-    for (const key of this.#owners.keys()) if (key.startsWith(prefix)) return true;
-    return this.isLocked(tableKey(this.#keys, collectionId));
   }
 
   #setModes(holder: Holder, key: KeyText, modes: LockModes): void {

@@ -20,7 +20,6 @@ import { isWholeRing } from '../format/owned-ranges.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
 import { sampleShard } from './sample.ts';
-import { keysOfRows } from '../commit/packed-rows.ts';
 import { TransactionProposal } from '../commit/proposal.ts';
 import type { Effects } from '../commit/validation.ts';
 import { acquireLocks } from './acquire-locks.ts';
@@ -601,11 +600,9 @@ export class Participant implements Shard {
     }
   }
 
-  async #awaitLocksOn({ records, entries, rows, schema }: ShardWriteSet): Promise<void> {
+  async #awaitLocksOn({ records, entries, schema }: ShardWriteSet): Promise<void> {
     const context = this.#context;
-    const target = {
-      keys: rows ? keysOfRows(rows) : [...records, ...entries].map(({ key }) => key),
-    };
+    const target = { keys: [...records, ...entries].map(({ key }) => key) };
     const holders = context.prepared.all.filter(
       (entry) => isSplit(entry) || affects(context, entry, target, schema),
     );

@@ -1,11 +1,5 @@
 import { themisError, retryError } from '@themisdb/protocol';
-import {
-  giveSameRows,
-  keyTokensIn,
-  ringRangesOf,
-  catalogShardId,
-  type TokenRange,
-} from '@themisdb/sharding';
+import { giveSameRows, ringRangesOf, catalogShardId, type TokenRange } from '@themisdb/sharding';
 import { liesWithNamespace } from '@themisdb/catalog';
 import type { CatalogView } from '../catalog/catalog.ts';
 import {
@@ -19,7 +13,6 @@ import type { OwnedRanges } from '../contract/shard.ts';
 import { ownerOf, space, spaceOf, keyBytes } from '../format/keys.ts';
 import { coversRanges, hasToken, isWholeRing } from '../format/owned-ranges.ts';
 import { keyTokensOf } from '../format/ring-keys.ts';
-import { tokenOfRow } from '../commit/packed-rows.ts';
 import type { ParticipantContext } from './context.ts';
 import type { SchemaVersions } from './shard.ts';
 import type { ShardWriteSet } from './write-set.ts';
@@ -80,18 +73,13 @@ export function mustOwnWriteSet(
   writeSet: ShardWriteSet,
 ): void {
   if (isWholeRing(owned) || writeSet.transfer !== undefined) return;
-  const { records, entries, points, idempotencyRecords, reads, rows, schema, schemaStep } =
-    writeSet;
+  const { records, entries, points, idempotencyRecords, reads, schema, schemaStep } = writeSet;
   const step = schemaStep && decodeStep(schemaStep);
   const catalog = step === undefined ? before : catalogAfter(before, step);
   if (step !== undefined && owned.length > 0) mustMatchSchema(before, schema);
   // The step gives its collections other versions than the caller has used.
   const versions = step && [...schema].filter(([id]) => catalog.entry(id) === undefined);
   const owner = { owned, catalog, schema: versions === undefined ? schema : new Map(versions) };
-  if (rows !== undefined) {
-    const tokens = keyTokensIn(catalog.entry(rows.collectionId)?.info.home, owned);
-    if (rows.accepted.some((row) => !hasToken(tokens, tokenOfRow(rows.keys, row)))) throw moved();
-  }
   for (const { key } of records) mustOwnKey(owner, key);
   for (const { key } of entries) mustOwnKey(owner, key);
   for (const { recordKey } of points) mustOwnKey(owner, recordKey);

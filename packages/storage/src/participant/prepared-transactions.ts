@@ -245,7 +245,7 @@ export class PreparedTransactions {
     points,
     locks,
   }: Effects): readonly Prepared[] {
-    if ((writeBuffer.bulk ?? points ?? locks) !== undefined) return this.all;
+    if ((points ?? locks) !== undefined) return this.all;
     const texts = [...guards];
     let hasRanges = false;
     reads?.forEach(
@@ -272,7 +272,7 @@ export class PreparedTransactions {
     const { keys } = this.#deps;
     let all: Footprint | undefined;
     const wanted = {
-      writesInto: (locked: Footprint) => writesInto(effects, keys, locked),
+      writesInto: (locked: Footprint) => writesInto(effects, locked),
       touches: (locked: Footprint) => (all ??= withDefinitions(effects, keys)).overlaps(locked),
     };
     return this.#nearEffects(effects).some((entry) => {
@@ -331,12 +331,9 @@ function withDefinitions(effects: Effects, keys: KeySpace): Footprint {
   const texts = new Set<KeyText>();
   const note = (id: number): unknown => texts.add(keys.definitionText(id));
   const { writeBuffer } = effects;
-  if (writeBuffer.bulk !== undefined) note(writeBuffer.bulk.collection.id);
-  else {
-    writeBuffer.records.forEach(({ parts }) => note(parts.collection.id));
-    writeBuffer.entries.forEach(({ index }) => note(index.collectionId));
-  }
+  writeBuffer.records.forEach(({ parts }) => note(parts.collection.id));
+  writeBuffer.entries.forEach(({ index }) => note(index.collectionId));
   for (const name of effects.idempotencyRecords.keys())
     texts.add(keyText(keys.idempotencyRecord(idempotencySuffix(name))));
-  return footprintOf(effects, keys).with(new Footprint(texts, []));
+  return footprintOf(effects).with(new Footprint(texts, []));
 }

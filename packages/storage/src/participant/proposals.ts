@@ -23,7 +23,6 @@ import {
 } from '../format/keys.ts';
 import { hasToken, ownsStill, withoutRange } from '../format/owned-ranges.ts';
 import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
-import { TransactionProposal } from '../commit/proposal.ts';
 import { EffectsWriter, type CommitTimestamps } from '../commit/effects-writer.ts';
 import { Validation, type Effects, type Locks } from '../commit/validation.ts';
 import { kindOfWriteSet } from './commit-kind.ts';
@@ -51,7 +50,6 @@ import {
   effectsOf,
   encodeWriteSet,
   sinceWithoutReads,
-  withRows,
   writesAnything,
   type ShardWriteSet,
 } from './write-set.ts';
@@ -97,7 +95,7 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   // A shard that owns no range hears of no schema change. It takes part only to confirm a table lock.
   if (owned.length > 0 || keys.shard === catalogShardId || writeSet.transfer !== undefined)
     mustMatchSchema(catalog, writeSet.schema);
-  const { rows, schemaStep } = writeSet;
+  const { schemaStep } = writeSet;
   const step = schemaStep && decodeStep(schemaStep);
   if (step !== undefined && !followsCatalog(catalog, step, keys.shard)) throw schemaChanged();
   if (step !== undefined) mustKeepRows(owned, catalog, step);
@@ -106,8 +104,7 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
       message:
         'a table that was empty has received rows during its change; run the transaction again',
     });
-  const plain = effectsOf(withStep(catalog, writeSet), writeSet);
-  const effects = rows === undefined ? plain : withRows(context, catalog, plain, rows);
+  const effects = effectsOf(withStep(catalog, writeSet), writeSet);
   const locks =
     metadataLocks(context, writeSet) ??
     (missing.length > 0 ? { keys: [definitionsKey(keys)], ranges: [] } : undefined);
@@ -274,8 +271,6 @@ export function commitProposal(
   const build = (timestamp: Timestamp): BuiltCommand => {
     assert(timestamp > writeSet.after, 'a version is above the timestamps that it depends on');
     const validated = validateWriteSet(context, writeSet);
-    if (writeSet.rows !== undefined && validated.missing.length === 0 && deciding === undefined)
-      return new TransactionProposal(context, validated.effects).buildValidated(timestamp);
     const command = new CommandWriter(timestamp, sizeHint);
     const at = { timestamp, version: timestamp };
     const built = applyWriteSet(context, command, writeSet, validated, at);
@@ -301,7 +296,6 @@ export function prepareProposal(
   writeSet: ShardWriteSet,
 ): Proposal {
   const { keys, prepared } = context;
-  assert(writeSet.rows === undefined, 'packed rows commit in one phase');
   const bytes = encodeWriteSet(writeSet);
   const sizeHint = bytes.length + commandOverhead;
   const build = (timestamp: Timestamp): BuiltCommand => {
@@ -387,7 +381,6 @@ function sizeOfWriteSet({ records, entries, points, definitions, ...rest }: Shar
   for (const { key, value } of entries) bytes += 8 + key.length + (value?.length ?? 0);
   for (const { blocks } of points)
     for (const block of blocks) bytes += 140 + 2 * block.bytes.length;
-  if (rest.rows !== undefined) bytes += rest.rows.bytes.length + 150 * rest.rows.accepted.length;
   for (const { parts } of rest.staged ?? []) bytes += 1200 * parts.length;
   for (const step of definitions) bytes += 32 + step.length;
   return bytes;

@@ -1,5 +1,5 @@
 import type { Env, TimerHandle } from '@themisdb/base';
-import { eachOperation, isBulkWrite, type KvWrite } from '@themisdb/kv';
+import { plainOperations, isBulkWrite, type KvWrite } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
 import { keyText, spaceOf, type KeySpace, type KeyText } from '../format/keys.ts';
 import { isEntitySpace } from '../format/regions.ts';
@@ -174,7 +174,7 @@ export function addToState(
   const patches = (state.patches ??= new SortedTexts<Patch>());
   const sums = (state.counts ??= new Map<number, number>());
   for (const [id, change] of counts) sums.set(id, (sums.get(id) ?? 0) + change);
-  for (const operation of eachOperation(operations)) {
+  for (const operation of plainOperations(operations)) {
     if (operation.type === 'deleteRange') continue;
     const { key } = operation;
     const text = keyText(key);

@@ -1,7 +1,7 @@
 import { crc32c, emptyBytes, equalBytes, TimeSlice } from '@themisdb/base';
 import {
   checksumOf as nativeChecksum,
-  eachOperation,
+  plainOperations,
   filterBlock,
   isBulkWrite,
   packRuns,
@@ -165,7 +165,7 @@ export class SplitCopy {
     for (const write of batch)
       if (isBulkWrite(write) && copiedSpaces.has(spaceOf(write.region)))
         this.#writtenRanges.push(textRangeOf(write.region));
-    for (const operation of eachOperation(batch)) {
+    for (const operation of plainOperations(batch)) {
       if (operation.type !== 'deleteRange') {
         const { key } = operation;
         // The home of a new collection is known only in the next round.
@@ -353,7 +353,7 @@ export class SplitCopy {
           this.#target.statistics.notePut(
             getU32(bytes, start + ownedPrefixBytes - 4),
             bytes,
-            start,
+            start + ownedPrefixBytes,
             end,
           );
         return true;

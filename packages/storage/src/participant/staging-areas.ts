@@ -2,7 +2,7 @@ import { orAfter, isThemisError, type TimerHandle } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import {
   describeRun,
-  eachOperation,
+  plainOperations,
   mustHaveRoom,
   type KvBatch,
   type KvEntry,
@@ -164,7 +164,7 @@ export class StagingAreas implements Stager {
       if (watch === undefined) continue;
       const isWatched = (key: Uint8Array): boolean =>
         spaceOf(key) === watch.space && ownerOf(key) === watch.owner;
-      for (const write of eachOperation(batch))
+      for (const write of plainOperations(batch))
         if (write.type !== 'deleteRange' && isWatched(write.key))
           watch.writes.set(keyText(write.key), copyOf(write));
       const isOverwritten = batch.some((write) =>

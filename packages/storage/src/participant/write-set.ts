@@ -24,14 +24,6 @@ import { encodeOwned, readOwned } from '../format/owned-ranges.ts';
 import { CommittedRecord } from '../format/record.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 import { PendingPoints, type PointWrites } from '../series/pending-points.ts';
-import { BulkInsert } from '../commit/bulk-insert.ts';
-import {
-  readPackedRows,
-  unpackRows,
-  writePackedRows,
-  type PackedRows,
-} from '../commit/packed-rows.ts';
-import type { ShardContext } from '../commit/context.ts';
 import { ReadSet } from '../commit/read-set.ts';
 import type { Effects, Locking } from '../commit/validation.ts';
 import { PendingEntry, PendingRecord, WriteBuffer } from '../commit/write-buffer.ts';
@@ -82,8 +74,6 @@ export interface ShardWriteSet {
   readonly events?: readonly ChangeRecord[] | undefined;
   /** See `Effects.staged`. */
   readonly staged?: readonly StagedShare[] | undefined;
-  /** A bulk insert, in place of `records` and `entries`. Only a one-phase commit may have one. */
-  readonly rows?: PackedRows | undefined;
 }
 
 export interface RecordWrite {
@@ -126,10 +116,7 @@ export const emptyWriteSet: ShardWriteSet = {
 export function writesAnything(writeSet: ShardWriteSet): boolean {
   const { records, entries, idempotencyRecords, points, schemaStep, transfer } = writeSet;
   const count = records.length + entries.length + idempotencyRecords.length + points.length;
-  return (
-    count > 0 ||
-    (schemaStep ?? transfer ?? writeSet.staged ?? writeSet.rows ?? writeSet.events) !== undefined
-  );
+  return count > 0 || (schemaStep ?? transfer ?? writeSet.staged ?? writeSet.events) !== undefined;
 }
 
 const flag = {
@@ -197,7 +184,6 @@ export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
   out.optional(writeSet.transfer);
   if (staged !== undefined) list(out, staged, (share) => writeShare(out, share));
   if (events !== undefined) out.sized(encodeChanges(0n, events));
-  if (writeSet.rows !== undefined) writePackedRows(out, writeSet.rows);
   return out.subarray();
 }
 
@@ -251,7 +237,6 @@ export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
     transfer: from.optional(),
     staged: (flags & flag.staged) === 0 ? undefined : listOf(from, () => readShare(from)),
     events: (flags & flag.events) === 0 ? undefined : decodeChanges(from.sized()).changes,
-    rows: from.isAtEnd ? undefined : readPackedRows(from),
   };
 }
 
@@ -341,20 +326,6 @@ export function effectsOf(catalog: CatalogView, writeSet: ShardWriteSet): Effect
     idempotencyRecords: new Map(writeSet.idempotencyRecords),
     points: writeSet.points.length === 0 ? undefined : PendingPoints.of(writeSet.points),
   };
-}
-
-/** Adds the bulk insert of a write set to its effects. Throws like `effectsOf`. */
-export function withRows(
-  context: ShardContext,
-  catalog: CatalogView,
-  effects: Effects,
-  rows: PackedRows,
-): Effects {
-  const collection = catalog.byId(rows.collectionId) ?? gone('collection');
-  const bulk = new BulkInsert({ version: 0n }, context, collection, unpackRows(collection, rows));
-  effects.writeBuffer.setBulk(bulk);
-  effects.writeBuffer.bytes += bulk.byteLength;
-  return { ...effects, counts: new Map([[collection.id, rows.accepted.length]]) };
 }
 
 /**

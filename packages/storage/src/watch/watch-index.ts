@@ -59,10 +59,7 @@ export class WatchIndex<Reads extends WatchedReads> {
   }
 
   collect({ written, ranges }: Writes, found: Set<Reads>): void {
-    for (const { text, all } of written) {
-      if (all === undefined) this.#collectKey(text, found);
-      else if (this.#mayReadCollectionOf(text)) all.forEach((key) => this.#collectKey(key, found));
-    }
+    for (const { text } of written) this.#collectKey(text, found);
     if (ranges === undefined) return;
     for (const { gte, lt } of ranges) {
       if (spaceOf(keyBytes(gte)) === space.staged || !this.#mayReadCollectionOf(gte)) continue;

@@ -9,7 +9,6 @@ import {
 } from '@themisdb/base';
 import { NdjsonReader, stringifyJson, type NdjsonLine } from '@themisdb/protocol';
 import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
-import { findAttributes } from './find-attributes.ts';
 import type { RowBatch } from '@themisdb/storage/commit';
 import { decodeText } from '@themisdb/storage/format';
 import type { RowEncoder } from '@themisdb/storage';
@@ -19,16 +18,13 @@ import { randomText, randomValue, withStore } from '@themisdb/storage/testing';
 // accepts a text, its output must equal that of the parser and the encoder.
 
 const rounds = byEffort(150, 1500);
-const wanted = ['a', 'b', '_key', 'n1'];
 
 test.each(sampleByEffort([1, 2, 3, 4], 1))(
   'encodes accepted rows exactly like the general encoder, seed %i',
   (seed) =>
     withStore(seed, async ({ store, env }) => {
       const { prng } = env;
-      const made = await store.createCollection('default', { name: 'c' });
-      await store.createIndex(made, { type: 'persistent', fields: wanted });
-      const c = store.catalog().byId(made.id)!;
+      const c = await store.createCollection('default', { name: 'c' });
       const [fast, slow] = [store.rowEncoder(c)!, store.rowEncoder(c)!];
       let taken = 0;
       for (let round = 0; round < rounds; round++) {
@@ -43,8 +39,9 @@ test.each(sampleByEffort([1, 2, 3, 4], 1))(
         taken++;
         const line = parse(padded.subarray(start, end));
         expect(line, text).toHaveProperty('value');
-        slow.addDocument((line as { value: ValueObject }).value);
-        compare(fast.take() as RowBatch, slow.take() as RowBatch, text);
+        const { value } = line as { value: ValueObject };
+        slow.addDocument(value);
+        compare(fast.take() as RowBatch, slow.take() as RowBatch, '_key' in value, text);
       }
       expect(taken).toBeGreaterThan(rounds / 10);
       expect(taken).toBeLessThan(rounds);
@@ -113,25 +110,16 @@ function parse(bytes: Uint8Array): NdjsonLine | undefined {
 }
 
 /** Compares two batches, ignoring generated keys. */
-function compare(fast: RowBatch, slow: RowBatch, text: string): void {
-  expect([fast.count, slow.count]).toEqual([1, 1]);
-  const isMade = fast.isMade[0] === 1;
-  expect(slow.isMade[0], text).toBe(fast.isMade[0]);
-  if (!isMade) expect(fast.bytes, text).toEqual(slow.bytes);
-  else {
-    expect(fast.bytes.length, text).toBe(slow.bytes.length);
-    const { _key: a, ...fastRest } = fast.document(0);
-    const { _key: b, ...slowRest } = slow.document(0);
-    expect([typeof a, typeof b]).toEqual(['string', 'string']);
-    expect(stringifyJson(fastRest), text).toBe(stringifyJson(slowRest));
-  }
-  expect([...fast.fields], text).toEqual([...slow.fields]);
-  const [, , keyStart, keyEnd] = fast.fieldsOf(0);
-  expect(decodeText(fast.bytes, keyStart, keyEnd - keyStart)).toBe(fast.document(0)['_key']);
-  findAttributes(fast.bytes, 0, (name, at) => {
-    const slot = fast.wanted.get(name);
-    if (slot !== undefined) expect(fast.fields[4 + slot], `${name} of ${text}`).toBe(at);
-  });
+function compare(fast: RowBatch, slow: RowBatch, hasKey: boolean, text: string): void {
+  expect(fast.places, text).toEqual(slow.places);
+  expect(fast.places).toHaveLength(1);
+  const { _key: key, ...rest } = fast.documents()[0]!;
+  const { _key: slowKey, ...slowRest } = slow.documents()[0]!;
+  if (hasKey) expect(fast.bytes, text).toEqual(slow.bytes);
+  expect([typeof key, typeof slowKey]).toEqual(['string', 'string']);
+  expect(stringifyJson(rest), text).toBe(stringifyJson(slowRest));
+  const { keyStart, keyEnd } = fast.places[0]!;
+  expect(decodeText(fast.bytes, keyStart, keyEnd - keyStart)).toBe(key);
 }
 
 /** Most documents have the same shape, as in a real bulk load. */

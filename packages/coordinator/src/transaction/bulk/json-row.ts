@@ -32,11 +32,9 @@ const escapes: readonly number[] = Array.from({ length: 128 }, (_, code) => {
  */
 export class JsonRowWriter {
   readonly #out: ByteWriter;
-  readonly #top: RowNames;
-  readonly #inner = new RowNames();
+  readonly #top = new RowNames(true);
+  readonly #inner = new RowNames(false);
   readonly #limits: RowLimits;
-  /** The position of `_key` in `slots` if an index needs that attribute, and otherwise -1. */
-  readonly #keySlot: number;
   #source: Uint8Array = new Uint8Array(0);
   #at = 0;
   #end = 0;
@@ -53,21 +51,16 @@ export class JsonRowWriter {
   #keyAttribute = -1;
   keyStart = -1;
   keyEnd = -1;
-  /** For each attribute that an index needs, the output offset of its value, or -1 if it is absent. */
-  readonly slots: Int32Array;
 
   #view = viewOf(new Uint8Array());
 
-  constructor(out: ByteWriter, wanted: ReadonlyMap<string, number>, limits: RowLimits) {
+  constructor(out: ByteWriter, limits: RowLimits) {
     this.#out = out;
-    this.#top = new RowNames(wanted);
     this.#limits = {
       depthMax: Math.min(depthMax, limits.depthMax),
       attributesMax: Math.min(attributesMax, limits.attributesMax) - 1,
       documentBytesMax: limits.documentBytesMax,
     };
-    this.slots = new Int32Array(wanted.size);
-    this.#keySlot = wanted.get('_key') ?? -1;
   }
 
   /**
@@ -84,7 +77,6 @@ export class JsonRowWriter {
     this.#target = out.bytes;
     this.#start = this.#to = out.length;
     this.#keyAttribute = this.keyStart = -1;
-    this.slots.fill(-1);
     const isDone = this.#next() === 0x7b && this.#document() && this.#next() === -1;
     const isFine = isDone && this.#to - this.#start + 64 <= this.#limits.documentBytesMax;
     if (isFine) out.length = this.#to;
@@ -107,8 +99,6 @@ export class JsonRowWriter {
     }
     bytes.set(key, at + before);
     out.length += length;
-    for (let i = 0; i < this.slots.length; i++) if (this.slots[i]! >= 0) this.slots[i]! += length;
-    if (this.#keySlot >= 0) this.slots[this.#keySlot] = at + keyName.length;
     this.keyStart = at + before;
     this.keyEnd = at + length;
   }
@@ -150,7 +140,6 @@ export class JsonRowWriter {
     const from = this.#start + this.#header;
     this.#target.copyWithin(from + by, from, this.#to);
     this.#to += by;
-    for (let i = 0; i < this.slots.length; i++) if (this.slots[i]! >= 0) this.slots[i]! += by;
     if (this.#keyAttribute < 0) return;
     this.#keyAttribute += by;
     this.keyStart += by;
@@ -164,12 +153,6 @@ export class JsonRowWriter {
     const attribute = target.slice(from, this.keyEnd);
     target.copyWithin(first + attribute.length, first, from);
     target.set(attribute, first);
-    const { slots } = this;
-    for (let i = 0; i < slots.length; i++) {
-      const slot = slots[i]!;
-      if (slot >= from && slot < this.keyEnd) slots[i] = slot - from + first;
-      else if (slot >= 0 && slot < from) slots[i] = slot + attribute.length;
-    }
     this.keyStart += first - from;
     this.keyEnd += first - from;
     this.#keyAttribute = first;
@@ -217,13 +200,11 @@ export class JsonRowWriter {
       this.#at++;
       const before = this.#to;
       this.#copy(name.encoded);
-      if (name.slot >= 0) this.slots[name.slot] = this.#to;
       if (!this.#value(this.#next(), depth + 1)) return -1;
       if (name.kind === nameKind.key) {
         if (!this.#noteKey(before, name.encoded.length)) return -1;
       } else if (name.kind === nameKind.derived) {
         this.#to = before;
-        if (name.slot >= 0) this.slots[name.slot] = -1;
         count--;
       }
       code = this.#next();

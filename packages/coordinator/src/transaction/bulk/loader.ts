@@ -132,9 +132,7 @@ export class BulkLoader implements RowLoader {
       collection.type === 'document' &&
       (collection.layout ?? collection.shardKey) === undefined &&
       hasOnly(this.#rules, ['edge removal', 'foreign keys']);
-    this.#json = isPlain
-      ? new JsonRowWriter(this.#rows.records.out, new Map(), deps.limits)
-      : undefined;
+    this.#json = isPlain ? new JsonRowWriter(this.#rows.records.out, deps.limits) : undefined;
   }
 
   add(given: ValueObject, line: number): Awaitable<void> {
@@ -206,16 +204,17 @@ export class BulkLoader implements RowLoader {
 
   async addRows(rows: EncodedRows, lines: readonly number[]): Promise<void> {
     assert(rows instanceof RowBatch, 'rows come from a RowEncoder');
+    if (this.#json === undefined) {
+      for (const [i, document] of rows.documents().entries()) await this.add(document, lines[i]!);
+      return;
+    }
     const { out } = this.#rows.records;
-    const { bytes, fields, stride } = rows;
-    for (let i = 0, at = 0; i < rows.count; i++, at += stride) {
-      if (this.#json === undefined) {
-        await this.add(rows.document(i), lines[i]!);
-        continue;
-      }
+    const { bytes, places } = rows;
+    for (let i = 0; i < places.length; i++) {
+      const place = places[i]!;
       const start = this.#begin();
-      out.raw(bytes.subarray(fields[at], fields[at + 1]));
-      this.#writeOwner(bytes, fields[at + 2]!, fields[at + 3]!, out.bytes, start);
+      out.raw(bytes.subarray(place.start, place.end));
+      this.#writeOwner(bytes, place.keyStart, place.keyEnd, out.bytes, start);
       const ending = this.#end(start, lines[i]!);
       if (ending !== undefined) await ending;
     }

@@ -6,13 +6,11 @@ import {
   type RowEncoderOptions,
   hasOnly,
 } from '@themisdb/storage';
-import { keyOfNew, toStored, RowBatch, rowFields } from '@themisdb/storage/commit';
-import { findAttributes } from './find-attributes.ts';
+import { keyOfNew, toStored, RowBatch, type RowPlace } from '@themisdb/storage/commit';
 import { JsonRowWriter } from './json-row.ts';
 import { hasPlacedEntries } from '@themisdb/storage/catalog';
 import type { TransactionDeps } from '../deps.ts';
 
-const rowsAtFirst = 1024;
 const bytesAtFirst: number = 512 * 1024;
 
 /** Returns undefined if the collection's documents must be decoded for validation. */
@@ -25,8 +23,8 @@ export function makeRowEncoder(
   return new CollectionRowEncoder(deps, collection, options);
 }
 
-/** Whether documents can be inserted into the collection without being decoded. */
-export function takesRows(deps: TransactionDeps, collection: CollectionInfo): boolean {
+/** Whether documents can be loaded into the collection without being decoded. */
+function takesRows(deps: TransactionDeps, collection: CollectionInfo): boolean {
   return (
     collection.type === 'document' &&
     collection.model !== 'timeseries' &&
@@ -45,22 +43,15 @@ export function takesRows(deps: TransactionDeps, collection: CollectionInfo): bo
 class CollectionRowEncoder implements RowEncoder {
   readonly #deps: TransactionDeps;
   readonly #collection: CollectionInfo;
-  readonly #wanted: ReadonlyMap<string, number>;
   readonly #json: JsonRowWriter;
-  readonly #stride: number;
   readonly #out = new ByteWriter(bytesAtFirst);
-  #fields: Int32Array;
-  #isMade = new Uint8Array(rowsAtFirst);
-  #count = 0;
+  #places: RowPlace[] = [];
 
   constructor(deps: TransactionDeps, collection: CollectionInfo, options: RowEncoderOptions) {
     this.#deps = deps;
     this.#collection = collection;
-    this.#wanted = wantedBy(collection);
-    this.#stride = rowFields + this.#wanted.size;
-    this.#fields = new Int32Array(rowsAtFirst * this.#stride);
     const { limits } = deps;
-    this.#json = new JsonRowWriter(this.#out, this.#wanted, {
+    this.#json = new JsonRowWriter(this.#out, {
       depthMax: Math.min(limits.depthMax, options.depthMax ?? Infinity),
       attributesMax: Math.min(limits.attributesMax, options.attributesMax ?? Infinity),
       documentBytesMax: limits.documentBytesMax,
@@ -68,7 +59,7 @@ class CollectionRowEncoder implements RowEncoder {
   }
 
   get count(): number {
-    return this.#count;
+    return this.#places.length;
   }
 
   get bytes(): number {
@@ -81,74 +72,36 @@ class CollectionRowEncoder implements RowEncoder {
     const at = this.#out.length;
     const json = this.#json;
     if (!json.write(text, start, end)) return false;
-    const isMade = json.keyStart < 0;
-    if (isMade) json.insertKey(utf8Encode(this.#deps.keyMaker.next()));
-    this.#add(at, json.keyStart, json.keyEnd, isMade, json.slots);
+    if (json.keyStart < 0) json.insertKey(utf8Encode(this.#deps.keyMaker.next()));
+    this.#add(at, json.keyStart, json.keyEnd);
     return true;
   }
 
   addDocument(given: ValueObject): void {
-    const { key, isMade } = keyOfNew(() => this.#deps.keyMaker.next(), this.#collection, given);
+    const { key } = keyOfNew(() => this.#deps.keyMaker.next(), this.#collection, given);
     const document = toStored(this.#collection, given, key);
     const body = this.#deps.arena.encode(this.#collection, document, key);
     const out = this.#out;
     const at = out.length;
     out.raw(body);
-    const slots = new Int32Array(this.#wanted.size).fill(-1);
-    findAttributes(out.bytes, at, (name, valueAt) => {
-      const slot = this.#wanted.get(name);
-      if (slot !== undefined) slots[slot] = valueAt;
-    });
     const keyBytes = utf8Encode(key).length;
     // The key comes first, after the map header, the name `_key` and the string header.
     const keyAt = at + mapHeaderBytes(out.bytes[at]!) + 5 + (keyBytes < 32 ? 1 : 2);
-    this.#add(at, keyAt, keyAt + keyBytes, isMade, slots);
+    this.#add(at, keyAt, keyAt + keyBytes);
   }
 
   take(): EncodedRows {
-    const parts = {
-      collection: this.#collection,
-      count: this.#count,
-      bytes: this.#out.slice(),
-      fields: this.#fields.slice(0, this.#count * this.#stride),
-      isMade: this.#isMade.slice(0, this.#count),
-      wanted: this.#wanted,
-    };
-    this.#count = 0;
+    const rows = new RowBatch(this.#out.slice(), this.#places);
+    this.#places = [];
     this.#out.length = 0;
-    return new RowBatch(parts);
+    return rows;
   }
 
-  #add(at: number, keyStart: number, keyEnd: number, isMade: boolean, slots: Int32Array): void {
-    if (this.#count === this.#isMade.length) this.#grow();
-    const fields = this.#fields;
-    let to = this.#count * this.#stride;
-    fields[to++] = at;
-    fields[to++] = this.#out.length;
-    fields[to++] = keyStart;
-    fields[to++] = keyEnd;
-    for (let i = 0; i < slots.length; i++) fields[to++] = slots[i]!;
-    this.#isMade[this.#count++] = isMade ? 1 : 0;
-  }
-
-  #grow(): void {
-    const fields = new Int32Array(this.#fields.length * 2);
-    fields.set(this.#fields);
-    this.#fields = fields;
-    const isMade = new Uint8Array(this.#isMade.length * 2);
-    isMade.set(this.#isMade);
-    this.#isMade = isMade;
+  #add(start: number, keyStart: number, keyEnd: number): void {
+    this.#places.push({ start, end: this.#out.length, keyStart, keyEnd });
   }
 }
 
 function mapHeaderBytes(type: number): number {
   return type === 0xdf ? 5 : type === 0xde ? 3 : 1;
-}
-
-function wantedBy({ indexes }: CollectionInfo): ReadonlyMap<string, number> {
-  const wanted = new Map<string, number>();
-  for (const { paths } of indexes) {
-    for (const { steps } of paths) if (!wanted.has(steps[0]!)) wanted.set(steps[0]!, wanted.size);
-  }
-  return wanted;
 }

@@ -15,8 +15,6 @@ export interface RowName {
   readonly encoded: Uint8Array;
   /** The `nameKind` of the name, if it is a top-level attribute. */
   readonly kind: number;
-  /** The position of the name among the attributes that indexes need, or -1 if no index needs it. */
-  readonly slot: number;
   readonly parent: RowName | undefined;
   readonly children: RowName[];
   /** The most recently used child. */
@@ -33,18 +31,12 @@ const quote = 0x22;
  * objects.
  */
 export class RowNames {
-  readonly #slots: ReadonlyMap<string, number>;
   readonly #isTop: boolean;
   #root: RowName;
   #count = 0;
 
-  /**
-   * `slots` is given only for the top-level trie, and lists the attributes whose offsets must be
-   * recorded.
-   */
-  constructor(slots?: ReadonlyMap<string, number>) {
-    this.#isTop = slots !== undefined;
-    this.#slots = slots ?? new Map();
+  constructor(isTop: boolean) {
+    this.#isTop = isTop;
     this.#root = makeRoot();
   }
 
@@ -90,7 +82,6 @@ export class RowNames {
       quoted,
       encoded: encodedName(text),
       kind: this.#isTop ? kindOf(text) : nameKind.plain,
-      slot: this.#slots.get(text) ?? -1,
       parent,
       children: [],
       likely: undefined,
@@ -115,7 +106,6 @@ function makeRoot(): RowName {
     quoted: nothing,
     encoded: nothing,
     kind,
-    slot: -1,
     parent: undefined,
     children: [],
     likely: undefined,

@@ -1,32 +1,22 @@
-import { assert, makeObject, type ValueObject } from '@themisdb/base';
+import { makeObject, type ValueObject } from '@themisdb/base';
 import { prefixOfValue, ringRangeOfPrefix, tokenOf, uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { hasPlacedEntries } from '@themisdb/storage/catalog';
-import { type RowPart, type Rows, hasOnly, rowRuleKinds } from '@themisdb/storage';
+import { type RowPart, hasOnly, rowRuleKinds } from '@themisdb/storage';
 import type { TransactionDeps } from '../deps.ts';
-import { RowBatch, tokenOfRow } from '@themisdb/storage/commit';
-import { recordKeysOf } from './insert-rows.ts';
 
 /** Implements `Store.splitRows`. */
 export function splitRows(
   deps: TransactionDeps,
   collection: CollectionInfo,
-  rows: Rows,
+  rows: readonly ValueObject[],
   shardOf: (token: bigint) => number,
 ): readonly RowPart[] | undefined {
   if (!areRowsIndependent(deps, collection)) return undefined;
   // A primary key determines the shard only after defaults and conversions have been applied.
   if (collection.sql?.primaryKey !== undefined && collection.shardKey === undefined)
     return undefined;
-  if (rows instanceof RowBatch) {
-    const keys = recordKeysOf(deps, collection, rows);
-    return groupByShard(rows.count, (row) => tokenOfRow(keys, row), shardOf).map((part) => ({
-      ...part,
-      rows: rows.select(part.positions, { collectionId: collection.id, keys }),
-    }));
-  }
-  assert(Array.isArray(rows), 'rows come from a RowEncoder');
-  const documents = (rows as readonly ValueObject[]).map((each) =>
+  const documents = rows.map((each) =>
     collection.shardKey !== undefined || Object.hasOwn(each, '_key')
       ? each
       : Object.assign(makeObject(), { _key: deps.keyMaker.next() }, each),

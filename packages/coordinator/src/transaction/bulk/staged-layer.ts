@@ -410,7 +410,7 @@ export class StagedLayer {
         area.count++;
         if (inserted.length === 16 * pageChangesMax) area.addPage();
       } else if (isRemovalMarker(bytes, places[at + 2], places[at + 3])) output.removed++;
-      else if (of === space.index) area.statistics.notePut(owner, bytes, start, end, 0);
+      else if (of === space.index) area.statistics.notePut(owner, bytes, start, end);
     }
   }
 }

@@ -1,10 +1,4 @@
-import {
-  overlapOf,
-  ringTokenOf,
-  type TokenRange,
-  catalogShardId,
-  type ShardMap,
-} from '@themisdb/sharding';
+import { overlapOf, type TokenRange, catalogShardId, type ShardMap } from '@themisdb/sharding';
 import {
   wholeRing,
   idempotencyToken,
@@ -26,7 +20,7 @@ import {
   type TextRange,
   type ChangeRecord,
 } from '@themisdb/storage/format';
-import { packRows, type PackedRows, bufferedEvents } from '@themisdb/storage/commit';
+import { bufferedEvents } from '@themisdb/storage/commit';
 import { type EntryWrite, type RecordWrite } from '@themisdb/storage/participant';
 import { type PointWrites } from '@themisdb/storage/series';
 import { type TransactionState } from '../state.ts';
@@ -44,7 +38,6 @@ interface Draft extends ShardWriteSet {
   readonly points: PointWrites[];
   readonly definitions: Uint8Array[];
   absent?: Uint8Array[];
-  rows?: PackedRows;
   staged?: StagedShare[];
   events?: ChangeRecord[];
   locking?: ShardWriteSet['locking'];
@@ -98,22 +91,16 @@ export function splitByShard(
     const id = view.useKey(key);
     return publication !== undefined && (id === undefined || view.catalog.byId(id) === undefined);
   };
-  const packed = extras === undefined ? packedRowsOf(view, state) : undefined;
-  if (packed !== undefined) {
-    view.use(packed.rows.collectionId);
-    at(packed.shard).rows = packed.rows;
-  } else {
-    state.writes.buffer.records.forEach(({ key, committed, parts: { body } }) => {
-      if ((committed === undefined && body === undefined) || isGone(key)) return;
-      const shard = ownerOfKey(key);
-      at(shard).records.push({ key: onShard(key, shard), body, committed: committed?.envelope });
-    });
-    state.writes.buffer.entries.forEach(({ key, value, existed }) => {
-      if ((value === undefined && !existed) || isGone(key)) return;
-      const shard = ownerOfKey(key);
-      at(shard).entries.push({ key: onShard(key, shard), value, existed });
-    });
-  }
+  state.writes.buffer.records.forEach(({ key, committed, parts: { body } }) => {
+    if ((committed === undefined && body === undefined) || isGone(key)) return;
+    const shard = ownerOfKey(key);
+    at(shard).records.push({ key: onShard(key, shard), body, committed: committed?.envelope });
+  });
+  state.writes.buffer.entries.forEach(({ key, value, existed }) => {
+    if ((value === undefined && !existed) || isGone(key)) return;
+    const shard = ownerOfKey(key);
+    at(shard).entries.push({ key: onShard(key, shard), value, existed });
+  });
   for (const { record, key } of bufferedEvents(state.writes.buffer))
     (at(key === undefined ? 1 : ownerOfKey(key)).events ??= []).push(record);
   if (state.hasLayers) addLayers(view, state, at);
@@ -246,27 +233,6 @@ function mustStillOwn(
 ): void {
   const parts = owned.flatMap((range) => wanted.flatMap((each) => overlapOf(range, each) ?? []));
   if (!coversRanges(draft.ringRanges, parts)) draft.ringRanges = [...draft.ringRanges, ...parts];
-}
-
-/** Returns the transaction's bulk insert, if it has one and involves only the shard of those rows. */
-function packedRowsOf(view: DistributedView, state: TransactionState): ReturnType<typeof packRows> {
-  const { bulk } = state.writes.buffer;
-  if (
-    bulk === undefined ||
-    state.reads.guards.size > 0 ||
-    (state.reads.validated ?? state.writes.points) !== undefined
-  )
-    return undefined;
-  const { id, home } = bulk.collection;
-  const packed = packRows(bulk.batch, (token) =>
-    view.serving(id).shardOf(ringTokenOf(home, token)),
-  );
-  const involved = [...state.writes.idempotencyRecords.keys()]
-    .map((key) => view.shardOf(idempotencyToken(key)))
-    .concat(view.fixed === undefined ? [...view.reads.keys()] : []);
-  return view.beside === undefined && involved.every((shard) => shard === packed?.shard)
-    ? packed
-    : undefined;
 }
 
 /**

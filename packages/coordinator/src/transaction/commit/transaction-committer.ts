@@ -78,11 +78,8 @@ export class TransactionCommitter {
     extras: CommitExtras | undefined,
   ): Promise<Timestamp> {
     const writeBuffer = state.writes.buffer;
-    if (writeBuffer.bulk !== undefined) view.use(writeBuffer.bulk.collection.id);
-    else {
-      writeBuffer.records.forEach(({ parts }) => view.use(parts.collection.id));
-      writeBuffer.entries.forEach(({ index }) => view.use(index.collectionId));
-    }
+    writeBuffer.records.forEach(({ parts }) => view.use(parts.collection.id));
+    writeBuffer.entries.forEach(({ index }) => view.use(index.collectionId));
     // At READ COMMITTED, each write was computed from the newest version under a lock.
     const isLocked = extras?.isPessimistic === true && state.options.isolation === 'read committed';
     const seen = { index: isLocked ? sinceWithoutReads : view.since(virtualShard) };
@@ -140,7 +137,6 @@ export class TransactionCommitter {
 function writesOnlyWholeTables(view: DistributedView, { writes }: TransactionState): boolean {
   const { buffer, idempotencyRecords, points } = writes;
   if ((view.beside ?? points) !== undefined || idempotencyRecords.size > 0) return false;
-  if (buffer.bulk !== undefined) return buffer.bulk.collection.home === wholeHome;
   let isWhole = true;
   buffer.records.forEach(({ parts }) => (isWhole &&= parts.collection.home === wholeHome));
   return isWhole;

@@ -113,7 +113,7 @@ export class RetryWaits {
   yieldToPriority(state: TransactionState): Promise<void> | undefined {
     if (!this.priority.isTaken || state.priorityLock !== undefined) return undefined;
     return this.priority.waitForPriorityLocks(
-      (footprint) => writesInto(state.effects(anySnapshot), state.deps.keys, footprint),
+      (footprint) => writesInto(state.effects(anySnapshot), footprint),
       state.waitFor,
     );
   }
@@ -193,7 +193,7 @@ export class RetryWaits {
   ): Promise<PriorityHolder> {
     const { context, participant } = this.#deps.catalogStore;
     const measure = refused.options.locksOnlyWrittenRows === true ? footprintOfWrites : footprintOf;
-    const footprint = measure(refused.effects(anySnapshot), context.keys);
+    const footprint = measure(refused.effects(anySnapshot));
     const wait = waitUntil(signal);
     // The commit that caused the conflict may not be applied yet. Until it is, every retry would read the old state
     // and conflict again. With several shards, `#backOff` serves that purpose.

@@ -1,5 +1,4 @@
 import {
-  assert,
   type Awaitable,
   type Value,
   type ValueObject,
@@ -20,7 +19,6 @@ import {
   uuidIn,
   type BatchOptions,
   type CollectionRules,
-  type EncodedRows,
   type InsertOptions,
   type PutOptions,
   type RefusedRow,
@@ -32,8 +30,6 @@ import {
   type WriteOptions,
   type WriteResult,
 } from '@themisdb/storage';
-import { RowBatch } from '@themisdb/storage/commit';
-import { insertRows, mayInsertRows } from '../bulk/insert-rows.ts';
 import { presentUuid } from '../former-urns.ts';
 import { WriteStatement } from './write-statement.ts';
 import { BufferedRecord } from '@themisdb/storage/format';
@@ -249,16 +245,6 @@ export class TransactionWriter {
         );
     }
     return results;
-  }
-
-  async insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
-    assert(rows instanceof RowBatch, 'rows come from a RowEncoder');
-    const collection = this.current(rows.collection);
-    if (mayInsertRows(this.#state, collection, rows))
-      return insertRows(this.#state, collection, rows);
-    const documents = Array.from({ length: rows.count }, (_, i) => rows.document(i));
-    const results = await this.insertMany(collection, documents);
-    return results.map((result) => ('error' in result ? result : undefined));
   }
 
   async putPoints(given: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {

@@ -127,7 +127,7 @@ describe('X-Themis-Consistency', () => {
     const query = await follower.aql('RETURN DOCUMENT("c/token").v', {}, options);
     expect(query.json.results).toEqual([1]);
     const execute = await follower.send('POST', '/v1/execute', {
-      json: { shard_key: 'c/token', query: 'RETURN 1', consistency: `atLeast(${token})` },
+      json: { shard_key: 'c/token', query: 'RETURN 1', consistency: `at-least=${token}` },
     });
     expect(execute.json, execute.text).toMatchObject({ rows: [1] });
   });

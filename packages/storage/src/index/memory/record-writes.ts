@@ -1,5 +1,5 @@
 import { compareBytes, emptyBytes, latin1Slice } from '@themisdb/base';
-import { eachOperation, type KvBatch } from '@themisdb/kv';
+import { plainOperations, type KvBatch } from '@themisdb/kv';
 import { eachEntityChange } from '../../format/change-codec.ts';
 import {
   ownedPrefixBytes,
@@ -41,7 +41,7 @@ export function recordWritesIn(
     if (writes.get(id)?.push(write) === undefined) writes.set(id, [write]);
   };
   const changes: Uint8Array[] = [];
-  for (const operation of eachOperation(batch)) {
+  for (const operation of plainOperations(batch)) {
     if (operation.type === 'deleteRange') {
       if (spaceOf(operation.gte) !== space.record) continue;
       for (const id of collectionIds) {

@@ -101,7 +101,7 @@ describe('a query by shard key', () => {
     expect(one.json.rows).toEqual([String(one.headers['x-themis-commit-token']).split('-')[0]]);
     const two = await execute(body, { 'idempotency-key': 'k1' });
     expect(two.json).toEqual(one.json);
-    const after = `atLeast(${one.headers['x-themis-commit-token']})`;
+    const after = `at-least=${one.headers['x-themis-commit-token']}`;
     const count = { shard_key: urn, query: 'FOR u IN users FILTER u.n == 1 RETURN 1' };
     expect((await execute({ ...count, consistency: after })).json.row_count).toBe(1);
   });
@@ -125,7 +125,7 @@ describe('a query by shard key', () => {
     [{ query: 'RETURN 1' }, 'INVALID_FIELD', 'shard_key'],
     [{ shard_key: urn, query: 'RETURN 1', consistency: 'weak' }, 'INVALID_FIELD', 'strong'],
     [
-      { shard_key: urn, query: 'RETURN 1', consistency: 'atLeast(ffffffffffffffff)' },
+      { shard_key: urn, query: 'RETURN 1', consistency: 'at-least=ffffffffffffffff' },
       'INVALID_FIELD',
       'ahead of this database',
     ],

@@ -44,7 +44,7 @@ const request = z
       .max(100)
       .optional()
       .meta({
-        description: `How fresh the data read must be: ${consistencyLevels}; also \`atLeast(token)\`. Default \`strong\`. A single node always reads strongly.`,
+        description: `How fresh the data read must be: ${consistencyLevels}. Default \`strong\`. A single node always reads strongly.`,
       }),
     options: queryOptions
       .omit({ batchSize: true, consistency: true, fullCount: true, profile: true, shardKey: true })

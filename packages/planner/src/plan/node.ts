@@ -122,6 +122,8 @@ export interface ScanOutput {
    * MaterializeNode. That node receives the encoded `record`, or fetches it by its `uuid`.
    */
   readonly document: 'none' | 'early' | 'late' | 'record' | 'uuid';
+  /** Whether an index entry stands for its `uuid`. Only a LIMIT may see it, because it cannot be spilled or sent. */
+  readonly keepsEntry?: boolean;
   /** These attributes go into registers of their own. */
   readonly projections: readonly Projection[];
 }
@@ -129,6 +131,8 @@ export interface Projection {
   readonly steps: readonly string[];
   /** Whether the filters need the attribute. Other attributes are only read for rows that pass. */
   readonly early: boolean;
+  /** See `AttributePath`. */
+  readonly acceptsReals?: boolean;
 }
 
 export interface IndexHint {

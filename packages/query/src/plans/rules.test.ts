@@ -109,6 +109,7 @@ describe('every rule', () => {
       'limit-before-grouping',
       'fetch-in-order',
       'follow-links',
+      'read-stored-floats',
       'remove-redundant-grouping',
     ];
     expect(names.sort()).toEqual(rules.toSorted());

@@ -34,14 +34,13 @@ import {
   type SortNode,
   type SubqueryNode,
 } from '@themisdb/planner';
-import type { Uuid } from '@themisdb/protocol';
 import type { StoredRecord } from '@themisdb/storage';
 import type { Recursion } from '../exec/derived.ts';
 import { mustBeArray } from '../exec/enumerate.ts';
 import { aggregatesOf, mustAggregate } from '../exec/grouping/aggregate-code.ts';
 import { asLimit } from '../exec/limit.ts';
 import { recordOf } from '../exec/scans/lower-scan.ts';
-import { isRecord } from '../exec/scans/materialize.ts';
+import { deferredUuid } from '../exec/scans/materialize.ts';
 import { type Attempt, type Stage, missing } from './attempt.ts';
 import { type Compiler, type Link, unsupported } from './compiler.ts';
 import { compileScan, hashed, keyOfRow } from './scans.ts';
@@ -228,8 +227,7 @@ function compileMaterialize({ variable, collection }: MaterializeNode, { layout 
   if (collection === undefined)
     return assigning(document, (row) => (row[record] as unknown as StoredRecord).document());
   return (next) => (row, attempt) => {
-    const name = row[record];
-    const fetched = attempt.record(collection, isRecord(name) ? name.uuid : (name as Uuid));
+    const fetched = attempt.record(collection, deferredUuid(row[record]!));
     if (fetched === undefined) return false;
     attempt.counters.documentLookups++;
     attempt.chargeTransient(fetched.byteLength);

@@ -2,6 +2,7 @@
 import { longTest } from '@themisdb/testing/effort';
 import { describe, expect, test, vi } from 'vitest';
 import { CommittedRecord } from '@themisdb/storage/format';
+import { StoredEntry } from '@themisdb/storage/indexes';
 import { withThresholds } from '@themisdb/testing';
 import { countRecordReads, withCountingSql, type CountingSql } from '../testing/rows-read.ts';
 import { TestSql } from '../testing/sql.ts';
@@ -173,6 +174,21 @@ test.each([1, 3])('the rows before an OFFSET are not fetched, on %i shards', (sh
     expect((await measure(text)).recordsFetched).toBe(2);
     expect(await sql.rows('SELECT * FROM notes ORDER BY created LIMIT 2 OFFSET 1e12')).toEqual([]);
   }, shards),
+);
+
+test.each([0, 4096])(
+  'skipped entries keep their uuids encoded, with programs of %i rows',
+  (programRowsMax) =>
+    withNotes(async ({ sql }) => {
+      const decoded = vi.spyOn(StoredEntry.prototype, 'uuid', 'get');
+      const page = await withThresholds({ programRowsMax }, () =>
+        sql.rows('SELECT * FROM notes ORDER BY created LIMIT 2 OFFSET 500'),
+      );
+      const { length } = decoded.mock.calls;
+      decoded.mockRestore();
+      expect(page).toEqual(['501|1|101|501|501', '502|2|102|502|502']);
+      expect(length).toBeLessThan(10);
+    }),
 );
 
 test('a wide scan whose filter keeps many rows learns not to fetch them', () =>

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { CommittedRecord } from '@themisdb/storage/format';
 import { withThresholds } from '@themisdb/testing';
 import { longTest } from '@themisdb/testing/effort';
 import { withCountingSql } from '../testing/rows-read.ts';
@@ -33,6 +34,32 @@ test('searches read the stored floats, without finding their digits', longTest, 
     await sql.rows('CREATE INDEX ON items USING hnsw (e vector_cosine_ops)');
     await search();
     expect(await roundingsOf(search)).toBeLessThan(10 * dimensions);
+  }),
+);
+
+test.each([1, 3])('rows from an index keep their stored floats, on %i shards', (shards) =>
+  withCountingSql(shards, async ({ sql, open }) => {
+    await sql.rows('CREATE TABLE owned (id int PRIMARY KEY, owner int, e vector(3), r real[])');
+    await sql.rows(
+      `INSERT INTO owned SELECT i, i % 20, ARRAY[i / 10.0, 1e20, -0.3]::vector, ARRAY[i / 10.0]
+        FROM generate_series(1, 200) i`,
+      'CREATE INDEX ON owned (owner)',
+    );
+    const nearest = "FROM owned WHERE owner = 1 ORDER BY e <-> '[4,1e20,0]' LIMIT 2";
+    const read = vi.spyOn(CommittedRecord.prototype, 'readPaths');
+    expect(await sql.rows(`SELECT id, e, r ${nearest}`)).toEqual([
+      '41|[4.1,1e+20,-0.3]|{4.1}',
+      '21|[2.1,1e+20,-0.3]|{2.1}',
+    ]);
+    const paths = read.mock.calls.flatMap(([reader]) => reader.paths);
+    read.mockRestore();
+    const asReals = paths.filter(({ acceptsReals }) => acceptsReals === true);
+    expect(new Set(asReals.map(({ steps }) => steps.join()))).toEqual(new Set(['e']));
+    expect(
+      await sql.rows(`SELECT to_jsonb(e::real[])->0, to_jsonb(owned)->'r' ${nearest}`),
+    ).toEqual(['4.1|[4.1]', '2.1|[2.1]']);
+    const inAql = "SELECT value FROM aql('FOR d IN owned FILTER d.id == 41 RETURN d.e[0]')";
+    expect(await new TestConnection(open).must(inAql)).toBe('4.1');
   }),
 );
 

@@ -52,8 +52,13 @@ export class Components {
   /** The result is valid until the next call. */
   of(vector: readonly number[]): Float64Array {
     if (this.#numbers.length !== vector.length) this.#numbers = new Float64Array(vector.length);
-    const numbers = this.#numbers;
-    for (let i = 0; i < numbers.length; i++) numbers[i] = Number(vector[i]);
-    return numbers;
+    try {
+      // A loop would box each number.
+      this.#numbers.set(vector);
+    } catch {
+      // A component beyond the safe integers is a bigint.
+      this.#numbers.set(vector.map(Number));
+    }
+    return this.#numbers;
   }
 }

@@ -36,8 +36,9 @@ export const fetchAfterOffset: Rule = {
       context.parameters.assume('skips many', [limit.offset], skipsMany);
     if (!isWorthwhile) return pipeline;
     const fetch: PlanNode = { type: 'materialize', id: context.id(), variable, collection };
+    const keepsEntry = pipeline[at + 1] === limit;
     return pipeline
-      .with(at, { ...scan, output: { document: 'uuid', projections: needed } })
+      .with(at, { ...scan, output: { document: 'uuid', keepsEntry, projections: needed } })
       .toSpliced(end, 0, fetch);
   },
 };

@@ -28,6 +28,7 @@ import { optimizeTraversals } from './optimize-traversals.ts';
 import { pushIntoDerived } from './push-into-derived.ts';
 import { readEndsOfSeries } from './read-ends-of-series.ts';
 import { readPartitionsInOrder } from './read-partitions-in-order.ts';
+import { readStoredFloats } from './read-stored-floats.ts';
 import { reduceExtractionToProjection } from './reduce-extraction-to-projection.ts';
 import { reduceModificationToKey } from './reduce-modification-to-key.ts';
 import { reduceTraversals } from './reduce-traversals.ts';
@@ -101,5 +102,6 @@ export const refinements: readonly Rule[] = [
   followLinks,
   memoizeSubqueries,
   reuseFunctionResults,
+  readStoredFloats,
   gatherFromShards,
 ];

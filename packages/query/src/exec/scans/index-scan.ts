@@ -134,9 +134,11 @@ async function* fetched(
     const records = await fetchPart(collection, entries, start, run, reader);
     start += records.length;
     run.counters.documentLookups += records.length;
-    yield records.filter((record) => record !== undefined);
+    yield records.every(isFound) ? records : records.filter(isFound);
   }
 }
+
+const isFound = (record: StoredRecord | undefined): record is StoredRecord => record !== undefined;
 
 /** See `TopRows`. */
 export interface TopRowsCode {

@@ -635,16 +635,16 @@ export function recordOf(variable: string): string {
 
 /** Allocates contiguous registers for a scan's fields, starting with the fields that the filters need. */
 export function declareFields(node: ScanNode, { layout }: Pick<LoweringTools, 'layout'>): Field[] {
-  const { document, projections } = node.output;
+  const { document, keepsEntry, projections } = node.output;
   const ordered = [...projections].sort((a, b) => Number(b.early) - Number(a.early));
-  const fields: Field[] = ordered.map(({ steps, early }) => ({
-    register: layout.declareProjection(node.variable, steps),
-    steps,
-    early,
+  const fields: Field[] = ordered.map((projection) => ({
+    ...projection,
+    register: layout.declareProjection(node.variable, projection.steps),
   }));
   if (document === 'record' || document === 'uuid') {
     const register = layout.declare(recordOf(node.variable));
-    fields.push({ register, steps: [], early: false, deferred: document });
+    const deferred = keepsEntry === true ? 'record' : document;
+    fields.push({ register, steps: [], early: false, deferred });
   } else if (document !== 'none') {
     const register = layout.declare(node.variable);
     fields.push({ register, steps: [], early: document === 'early' });

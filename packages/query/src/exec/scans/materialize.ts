@@ -2,7 +2,7 @@ import { type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Columns } from '@themisdb/columnar';
-import { documentVector, type StoredRecord } from '@themisdb/storage';
+import { documentVector, type IndexEntry, type StoredRecord } from '@themisdb/storage';
 import type { EvaluationContext } from '@themisdb/expression';
 import type { Batches, Operator, Execution } from '../operator.ts';
 import { fetchPart } from './fetch-records.ts';
@@ -53,7 +53,7 @@ export function makeFetch(
     nodeId,
     async *open(input, run) {
       for await (const batch of input) {
-        const uuids = batch.map((row) => row[uuid] as Uuid);
+        const uuids = batch.map((row) => (row[uuid] = deferredUuid(row[uuid]!)));
         for (let start = 0; start < batch.length;) {
           const records = await fetchPart(collection, uuids, start, run);
           const rows = batch.slice(start, start + records.length);
@@ -71,14 +71,19 @@ export function makeFetch(
   };
 }
 
+/** The uuid that a scan has passed along, possibly in the form of its hit or its index entry. */
+export function deferredUuid(value: Value): Uuid {
+  return typeof value === 'string' ? (value as Uuid) : (value as unknown as IndexEntry).uuid;
+}
+
 /** Decodes a record, and charges its memory first. */
 export function chargedDocument(record: StoredRecord, context: EvaluationContext): Value {
   context.charge(2 * record.byteLength);
   return record.document();
 }
 
-/** Stores an encoded record in a register. Expressions never read such a register. */
-export function recordValue(record: StoredRecord): Value {
+/** Stores an encoded record, or its index entry, in a register. Expressions never read such a register. */
+export function recordValue(record: StoredRecord | IndexEntry): Value {
   return record as unknown as Value;
 }
 

@@ -18,7 +18,9 @@ export interface Field {
   /** The attribute path, which is empty for the whole document. */
   readonly steps: readonly string[];
   readonly early: boolean;
-  /** If set, the register receives the encoded record or its uuid instead of the document, for late materialization. */
+  /** See `AttributePath`. */
+  readonly acceptsReals?: boolean;
+  /** If set, the register receives the encoded record, the index entry or the uuid instead of the document, for late materialization. */
   readonly deferred?: 'record' | 'uuid';
 }
 
@@ -45,7 +47,9 @@ function readFields(fields: readonly Field[]): Read<StoredRecord> {
       projected.every((field, i) => field.register === first.register + i),
       'projection registers are contiguous',
     );
-    const reader = new PathReader(projected.map(({ steps }) => ({ steps })));
+    const reader = new PathReader(
+      projected.map(({ steps, acceptsReals = false }) => ({ steps, acceptsReals })),
+    );
     const { register } = first;
     reads.push((record, row) => record.readPaths(reader, row, register));
   }
@@ -95,6 +99,8 @@ export function entryReader(fields: readonly Field[], index: IndexInfo): Reader<
         .filter((field) => field.early === early)
         .map(({ register, steps, deferred }): Read<IndexEntry> => {
           if (deferred === 'uuid') return (entry, row) => void (row[register] = entry.uuid);
+          if (deferred === 'record')
+            return (entry, row) => void (row[register] = recordValue(entry));
           const { part, position, rest } = coveredBy(index, steps)!;
           if (rest.length === 0) {
             return (entry, row) => void (row[register] = entry[part][position] ?? null);

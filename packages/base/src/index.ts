@@ -20,6 +20,7 @@ export * from './disk-path.ts';
 export * from './env.ts';
 export * from './error.ts';
 export * from './integer.ts';
+export { isoDate, isoTimestamp } from './iso-dates.ts';
 export * from './lazy-timers.ts';
 export * from './memory-budget.ts';
 export * from './merge.ts';

@@ -4,7 +4,7 @@
  * The texts sort correctly, between `-infinity` and `infinity`. For that purpose, a year after 9999 is written as `>` and
  * seven digits, and the year n BC as `/` and 10000 − n.
  */
-import type { ThemisError } from '@themisdb/base';
+import { isoDate, isoTimestamp, type ThemisError } from '@themisdb/base';
 import { civilFromDays, daysFromCivil, millisPerDay, padded } from '@themisdb/protocol';
 import { sqlError } from '../errors.ts';
 import { offsetOfLocal, type TimeZone } from './time-zones.ts';
@@ -108,12 +108,14 @@ export function dayText(days: number, time: string = ''): string {
   return `${padded(yearOfEra(year), 4)}-${padded(month, 2)}-${padded(day, 2)}${time}${year > 0 ? '' : ' BC'}`;
 }
 
+const hasFourDigits = (year: number): boolean => year >= 1 && year <= 9_999;
+
 export function dateValue(days: number, type: 'date' | 'timestamp' = 'date'): string {
   if (!(days >= daysMin && days <= (type === 'date' ? dateDaysMax : timestampDaysMax)))
     throw outOfCalendar(type);
   const { year, month, day } = civilFromDays(days);
-  const sortable =
-    year < 1 ? `/${9_999 + year}` : year > 9_999 ? `>${padded(year, 7)}` : padded(year, 4);
+  if (hasFourDigits(year)) return isoDate(year, month, day);
+  const sortable = year < 1 ? `/${9_999 + year}` : `>${padded(year, 7)}`;
   return `${sortable}-${padded(month, 2)}-${padded(day, 2)}`;
 }
 
@@ -125,6 +127,8 @@ export function timeValue(micros: number): string {
 }
 
 export function timestampValue({ days, micros }: DayTime): string {
+  const { year, month, day } = civilFromDays(days);
+  if (hasFourDigits(year)) return isoTimestamp(year, month, day, micros);
   return `${dateValue(days, 'timestamp')}T${timeValue(micros)}Z`;
 }
 

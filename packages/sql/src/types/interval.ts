@@ -58,6 +58,8 @@ const spellings = new Map(
 
 /** The usual name of a unit. Other words are only converted to lower case. */
 export function unitName(word: string): string {
+  const known = spellings.get(word);
+  if (known !== undefined) return known;
   // No unit is that long.
   const lower = word.slice(0, 64).toLowerCase();
   return spellings.get(lower) ?? lower;

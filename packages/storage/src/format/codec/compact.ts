@@ -7,7 +7,14 @@
 // | 0xc5 | the same, then the microsecond of the day in 5 bytes | `YYYY-MM-DDThh:mm:ss.ffffffZ` |
 // | 0xc6 | `negative << 7 | length << 4 | scale`, then an integer of that length | that integer / 10^scale |
 // | 0xc7 | a count in 2 bytes, then that many 32-bit floats | an array of the floats, each with its shortest digits |
-import { fromDouble, shortestFloat4, type ByteWriter, type Value } from '@themisdb/base';
+import {
+  fromDouble,
+  isoDate,
+  isoTimestamp,
+  shortestFloat4,
+  type ByteWriter,
+  type Value,
+} from '@themisdb/base';
 
 export const compactType = { date: 0xc4, timestamp: 0xc5, decimal: 0xc6, vector: 0xc7 } as const;
 
@@ -131,9 +138,6 @@ function readVector(bytes: Uint8Array, at: number): Value[] {
   return items;
 }
 
-const digit = (value: number, unit: number): number => 0x30 + (((value / unit) | 0) % 10);
-const [hyphen, colon, point, letterT, letterZ] = [0x2d, 0x3a, 0x2e, 0x54, 0x5a];
-
 /** Decodes the short form whose type byte is at `at`. */
 export function readCompact(bytes: Uint8Array, at: number): Value {
   if (bytes[at] === compactType.vector) return readVector(bytes, at);
@@ -146,25 +150,7 @@ export function readCompact(bytes: Uint8Array, at: number): Value {
   const year = date >> 9;
   const month = (date >> 5) & 15;
   const day = date & 31;
-  if (bytes[at] === compactType.timestamp)
-    return timestampText(year, month, day, readInteger(bytes, at + 4, 5));
-  // prettier-ignore
-  return String.fromCharCode(
-    digit(year, 1000), digit(year, 100), digit(year, 10), digit(year, 1), hyphen,
-    digit(month, 10), digit(month, 1), hyphen, digit(day, 10), digit(day, 1),
-  );
-}
-
-/** One call builds a flat string. A concatenation would be copied again when it is first read. */
-function timestampText(year: number, month: number, day: number, microsecond: number): string {
-  const seconds = (microsecond / 1e6) | 0;
-  const rest = (microsecond - seconds * 1e6) | 0;
-  // prettier-ignore
-  return String.fromCharCode(
-    digit(year, 1000), digit(year, 100), digit(year, 10), digit(year, 1), hyphen,
-    digit(month, 10), digit(month, 1), hyphen, digit(day, 10), digit(day, 1),
-    letterT, digit(seconds, 36_000), digit(seconds, 3600), colon,
-    digit(seconds % 3600, 600), digit(seconds, 60), colon, digit(seconds % 60, 10), digit(seconds, 1), point,
-    digit(rest, 1e5), digit(rest, 1e4), digit(rest, 1000), digit(rest, 100), digit(rest, 10), digit(rest, 1), letterZ,
-  );
+  return bytes[at] === compactType.timestamp
+    ? isoTimestamp(year, month, day, readInteger(bytes, at + 4, 5))
+    : isoDate(year, month, day);
 }

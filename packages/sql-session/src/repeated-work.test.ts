@@ -1,6 +1,8 @@
 // Work that is done once, although it is asked for many times. See docs/internals/request-path.md.
+import { makeDatabase } from '@themisdb/database';
 import { withDatabase } from '@themisdb/database/testing';
 import { expect, test } from 'vitest';
+import { embeddedSql } from './session/json-statement.ts';
 import { TestConnection } from './testing/sql-connection.ts';
 import { TestSql } from './testing/sql.ts';
 
@@ -32,4 +34,20 @@ test('simultaneous first runs of a statement make the plans of one', () =>
       return open.queries.plansMade - before;
     };
     expect(await plansFor('a', 50)).toBe(await plansFor('b', 1));
+  }));
+
+test('the embedded subscribers of a query share one parsed result', () =>
+  withDatabase({}, async ({ open }) => {
+    const { engine } = new TestConnection(open).session;
+    const database = makeDatabase(open, 'default', embeddedSql(engine));
+    await database.sql('CREATE TABLE t AS SELECT 7 AS n');
+    const end = new AbortController();
+    const subscribers = [1, 2].map(() =>
+      database.live('SELECT n FROM t', [], { signal: end.signal })[Symbol.asyncIterator](),
+    );
+    const [first, second] = await Promise.all(subscribers.map((each) => each.next()));
+    expect(first!.value).toEqual([{ n: 7 }]);
+    expect(second!.value).toBe(first!.value);
+    end.abort();
+    await Promise.all(subscribers.map((each) => each.next()));
   }));

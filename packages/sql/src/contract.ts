@@ -305,8 +305,8 @@ export interface RoutineFlags {
   readonly isInterruptible?: boolean;
   /** Whether PostgreSQL 15 lacks the function. A schema for that version may define its own, which then takes precedence. */
   readonly isNewer?: boolean;
-  /** The position of an argument of which the result is a changed copy, made with `writable`; see drafts.ts. By default -1. */
-  readonly editedArgument?: number;
+  /** The positions of the arguments of which the result can be a changed copy, made with `writable`; see drafts.ts. */
+  readonly editedArguments?: readonly number[];
 }
 
 /** One overload of a function or an operator, or one kind of conversion. Each is one object. */
@@ -326,7 +326,7 @@ export type RoutineKey = readonly [
 
 /** A function, operator, aggregate or conversion with concrete types. Equal routines are one object. */
 export interface Routine extends Required<
-  Omit<RoutineFlags, 'passes' | 'isShaped' | 'isInterruptible' | 'isNewer' | 'editedArgument'>
+  Omit<RoutineFlags, 'passes' | 'isShaped' | 'isInterruptible' | 'isNewer' | 'editedArguments'>
 > {
   readonly signature: Signature;
   /** Its `RoutineKey` as JSON. */

@@ -2,7 +2,7 @@
  * Lets an assignment such as `a[i] := x` or `j := j || x` change its variable in place, so that a loop of them takes linear time.
  *
  * Values are immutable, with one exception. A *draft* is an array or an object that an edit has made, and to which only one
- * variable refers. A routine with `RoutineFlags.editedArgument` changes that argument through `writable`, which copies anything
+ * variable refers. A routine with `RoutineFlags.editedArguments` changes such an argument through `writable`, which copies anything
  * but a draft. It must not fail after its first change. The caller gives up its drafts before anybody else gets to see one.
  */
 import {
@@ -23,9 +23,12 @@ export interface Drafts {
 
 class EditBudget extends Budget {
   readonly drafts: Drafts;
+  /** See `Editor`. */
+  readonly position: number;
 
-  constructor(outer: SqlContext, drafts: Drafts) {
+  constructor(outer: SqlContext, drafts: Drafts, position: number) {
     super(outer);
+    this.position = position;
     this.drafts = drafts;
   }
 
@@ -60,6 +63,24 @@ export function appended(
 ): Value[] {
   const result = writable(list, context);
   for (const item of added) result.push(item);
+  return result;
+}
+
+/** Concatenates the two arguments of a routine, of which either may be edited. */
+export function joined(
+  first: readonly Value[],
+  second: readonly Value[],
+  context: SqlContext,
+): Value[] {
+  if (!(context instanceof EditBudget) || context.position === 0)
+    return appended(first, second, context);
+  // The stack limits the number of a call's arguments.
+  if (first.length > 1024) {
+    context.spend(copyUnits(second));
+    return appended(first, second, context);
+  }
+  const result = writable(second, context);
+  result.unshift(...first);
   return result;
 }
 
@@ -112,7 +133,7 @@ export function editing(
   return {
     position,
     run(args, context, drafts) {
-      const budget = new EditBudget(context, drafts);
+      const budget = new EditBudget(context, drafts, position);
       for (const [i, measure] of measures.entries())
         if (measure !== undefined) budget.spend(measure(args[i]!, callUnitsMax));
       return routine(args, budget);

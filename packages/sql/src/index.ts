@@ -44,7 +44,7 @@ export {
   routineKindOf,
   routineByKey,
   routineOf,
-  editorOf,
+  editorsOf,
 } from './functions/resolve.ts';
 export type { Drafts, Editor } from './drafts.ts';
 export type { RoutineDefinition } from './routines/definition.ts';

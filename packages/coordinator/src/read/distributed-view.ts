@@ -601,7 +601,7 @@ export class DistributedView implements KeyReader {
   /** Reads each key from the shard that owns its ring token. Returns the values in the order of the keys. */
   get(keys: readonly Uint8Array[], bytesMax?: number): Awaitable<Values> {
     if (keys.length === 0) return [];
-    for (const key of keys) this.useKey(key);
+    for (let i = 0; i < keys.length; i++) this.useKey(keys[i]!);
     this.#hasLateDefinitions = false;
     if (this.isPartial && !keys.every((key) => this.#isAtHand(key)))
       return this.#getBeside(keys, bytesMax);

@@ -81,6 +81,6 @@ export class ChargedReads {
 
 function bytesOf(values: Values): number {
   let bytes = 0;
-  for (const value of values) bytes += value?.length ?? 0;
+  for (let i = 0; i < values.length; i++) bytes += values[i]?.length ?? 0;
   return bytes;
 }

@@ -235,7 +235,8 @@ async function startSql(
   session.database.mustBeOpen();
   const { params, types } = parametersOf(given);
   const response = withBytes(await runSql.run(session, text, params, { types }));
-  return { ...response, rows: sqlObjects(response) as never[] };
+  const { columns, row_count, command_tag, notices } = response;
+  return { columns, rows: sqlObjects(response) as never[], row_count, command_tag, notices };
 }
 
 function parametersOf(given: readonly unknown[]): { params: Value[]; types: string[] } {

@@ -11,7 +11,8 @@ export function mustSupport<Options extends object>(
   options: Options | undefined,
   supported: NoInfer<Record<keyof Options, true>>,
 ): void {
-  for (const [name, value] of Object.entries(options ?? {})) {
+  if (!options) return;
+  for (const [name, value] of Object.entries(options)) {
     const isSupported = Object.hasOwn(supported, name);
     if (name === 'role' && isSupported && value === undefined)
       throw themisError('INVALID_FIELD', {

@@ -254,9 +254,14 @@ export const sqlForms: Readonly<Record<FormName, CompileForm>> = {
     return list.map((value) => keyOfPrimaryKey([value], shardKeyAt as number));
   }),
   // The operands are an array, the subscript of its first element, and the wanted subscripts.
-  subscript: eager(([list, first, at]) =>
-    isArray(list) && at !== null ? (list[(at as number) - (first as number)] ?? null) : null,
-  ),
+  subscript:
+    ([array, lowerBound, subscript]) =>
+    (row, context) => {
+      const list = array!(row, context);
+      const first = lowerBound!(row, context) as number;
+      const at = subscript!(row, context) as number | null;
+      return isArray(list) && at !== null ? (list[at - first] ?? null) : null;
+    },
   slice: eager(([list, first, from, to]) => {
     if (!isArray(list) || from === null || to === null) return null;
     const [start, last] = [from, to].map((at) => (at as number) - (first as number)) as [

@@ -1,5 +1,5 @@
 // Within this package, a block can also hold tombstones. The value of a tombstone starts after its end.
-import { pooledBytes } from '@themisdb/base';
+import { emptyBytes, pooledBytes } from '@themisdb/base';
 import type { KvBlock, KvEngine, KvEntry, KvRange, ReadOptions } from '../engine.ts';
 
 /** See `KvBulkWrite`. */
@@ -102,15 +102,17 @@ export function blockOf(
 /** Returns the entries of a block, as views into it. */
 export function entriesOfBlock({ bytes, places }: KvBlock, into: KvEntry[] = []): KvEntry[] {
   const { buffer, byteOffset } = bytes;
-  for (let at = 0; at < places.length; at += 4)
+  for (let at = 0; at < places.length; at += 4) {
+    const valueBytes = places[at + 3]! - places[at + 2]!;
     into.push({
       key: new Uint8Array(buffer, byteOffset + places[at]!, places[at + 1]! - places[at]!),
-      value: new Uint8Array(
-        buffer,
-        byteOffset + places[at + 2]!,
-        places[at + 3]! - places[at + 2]!,
-      ),
+      // Most index entries have no value.
+      value:
+        valueBytes === 0
+          ? emptyBytes
+          : new Uint8Array(buffer, byteOffset + places[at + 2]!, valueBytes),
     });
+  }
   return into;
 }
 

@@ -45,6 +45,7 @@ import {
   findReferrers,
   matches,
   matchOf,
+  pairsOf,
   pathOf,
   valuesAt,
   type End,
@@ -176,9 +177,11 @@ function keysOf(from: CollectionInfo, catalog: Catalog): ForeignKey[] {
   return (from.foreignKeys ?? []).flatMap((spec) => {
     const { collection: name } = spec.references;
     const to = name === from.name ? from : catalog.find(from.namespace, name);
+    if (to === undefined) return [];
     const pathsAt = (end: End): AttributePath[] => columnsAt({ spec }, end).map(pathOf);
     const paths = { from: pathsAt('from'), to: pathsAt('to') };
-    return to === undefined ? [] : [{ from, to, spec, paths, root: rootOf(from, spec, catalog) }];
+    const pairs = pairsOf(from, to, spec);
+    return [{ from, to, spec, paths, pairs, root: rootOf(from, spec, catalog) }];
   });
 }
 
@@ -235,7 +238,8 @@ async function findTargets(
     const some = sorted.splice(0, size.count);
     const found = await transaction.reader(key.to).getMany(some.map(({ uuid }) => uuid));
     let bytes = 0;
-    for (const [i, target] of found.entries()) {
+    for (let i = 0; i < found.length; i++) {
+      const target = found[i];
       bytes += target?.byteLength ?? 0;
       for (const { row, match } of some[i]!.referrers)
         if (target === undefined || !matches(key.to, target, match)) open.add(row);
@@ -246,9 +250,8 @@ async function findTargets(
 
 /** The `_key` of a target. It is undefined if the target has to be searched for, and not a string if none can exist. */
 function targetKeyOf({ to }: ForeignKey, match: Match): Value | undefined {
-  return [...match.values()].includes(noEqualValue)
-    ? null
-    : (match.get('_key') ?? keyFrom(to, match));
+  for (const value of match.values()) if (value === noEqualValue) return null;
+  return match.get('_key') ?? keyFrom(to, match);
 }
 
 /** Whether a write satisfies a foreign key of its table. */
@@ -346,8 +349,8 @@ async function targetExists(
 function keyFrom(collection: CollectionInfo, match: Match): Value | undefined {
   const values = collection.sql?.primaryKey?.columns.map((column) => match.get(column));
   if (values === undefined || values.includes(undefined)) return undefined;
-  if ([...match.keys()].some((name) => hasSeveralForms(findColumn(collection.columns, name))))
-    return undefined;
+  for (const name of match.keys())
+    if (hasSeveralForms(findColumn(collection.columns, name))) return undefined;
   return keyOfPrimaryKey(values as Value[], shardKeyPosition(collection));
 }
 

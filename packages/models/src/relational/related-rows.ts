@@ -30,9 +30,35 @@ export interface ForeignKey {
   readonly root: CollectionInfo;
   /** The columns at each end. */
   readonly paths: Readonly<Record<End, readonly AttributePath[]>>;
+  /** The columns that must be equal, beginning with the shard key if the key includes that. */
+  readonly pairs: readonly Readonly<Record<End, KeyColumn>>[];
 }
 
 export type End = 'from' | 'to';
+
+interface KeyColumn {
+  readonly name: string;
+  readonly path: AttributePath;
+  readonly column: ColumnSpec | undefined;
+}
+
+export function pairsOf(
+  from: CollectionInfo,
+  to: CollectionInfo,
+  spec: ForeignKeySpec,
+): ForeignKey['pairs'] {
+  const columnIn = ({ columns }: CollectionInfo, name: string): KeyColumn => ({
+    name,
+    path: pathOf(name),
+    column: findColumn(columns, name),
+  });
+  const shardKeys =
+    spec.includesShardKey === true ? [{ column: from.shardKey!, references: to.shardKey! }] : [];
+  return [...shardKeys, ...columnPairsOf(spec)].map(({ column, references }) => ({
+    from: columnIn(from, column),
+    to: columnIn(to, references),
+  }));
+}
 
 export function columnsAt({ spec }: Pick<ForeignKey, 'spec'>, end: End): string[] {
   return columnPairsOf(spec).map((pair) => (end === 'from' ? pair.column : pair.references));
@@ -59,29 +85,21 @@ export type Match = ReadonlyMap<string, Value>;
  * Returns the column values that an entity at the other end of a foreign key must have in order to be
  * related to `record`.
  */
-export function matchOf(
-  { from, to, spec }: ForeignKey,
-  end: 'from' | 'to',
-  record: StoredRecord,
-): Match {
-  const pairs = columnPairsOf(spec).map((pair) => ({ from: pair.column, to: pair.references }));
-  if (spec.includesShardKey === true) pairs.unshift({ from: from.shardKey!, to: to.shardKey! });
-  const other = end === 'from' ? 'to' : 'from';
-  const tables = { from, to };
-  return new Map(
-    pairs.map((pair) => {
-      const value = record.read(pathOf(pair[end]));
-      const columnAt = (at: End): ColumnSpec | undefined =>
-        findColumn(tables[at].columns, pair[at]);
-      return [pair[other], equalValueIn(columnAt(other), value, columnAt(end))];
-    }),
-  );
+export function matchOf({ pairs }: ForeignKey, end: End, record: StoredRecord): Match {
+  const match = new Map<string, Value>();
+  for (const pair of pairs) {
+    const own = pair[end];
+    const other = pair[end === 'from' ? 'to' : 'from'];
+    match.set(other.name, equalValueIn(other.column, record.read(own.path), own.column));
+  }
+  return match;
 }
 
 export function matches(collection: CollectionInfo, record: StoredRecord, match: Match): boolean {
-  return [...match].every(([column, value]) =>
-    areEqualIn(findColumn(collection.columns, column), record.read(pathOf(column)), value),
-  );
+  for (const [name, value] of match)
+    if (!areEqualIn(findColumn(collection.columns, name), record.read(pathOf(name)), value))
+      return false;
+  return true;
 }
 
 /** The column that a field of an index can look up. */

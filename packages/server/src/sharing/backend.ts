@@ -161,12 +161,16 @@ function byFirstByte(socket: Socket, client: LocalClient, protocols: Protocols):
 
 function operationsOf(api: DatabaseTransaction): Operations {
   return {
-    async call({ collection, method, args }) {
-      const target: object = collection === undefined ? api : api.collection(collection);
-      const run = Reflect.get(target, method) as (...args: readonly unknown[]) => unknown;
-      const result = await run(...args);
-      // The caller makes its own handle of a new collection.
-      return method === 'createCollection' ? undefined : result;
+    call({ collection, method, args }) {
+      try {
+        const target: object = collection === undefined ? api : api.collection(collection);
+        const run = Reflect.get(target, method) as (...args: readonly unknown[]) => unknown;
+        const result = Promise.resolve(run(...args));
+        // The caller makes its own handle of a new collection.
+        return method === 'createCollection' ? result.then(() => undefined) : result;
+      } catch (error) {
+        return Promise.reject(error as Error);
+      }
     },
     async query(...args) {
       const run = await api.query(...args).run();

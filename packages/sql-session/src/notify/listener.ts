@@ -114,10 +114,13 @@ export class Listener implements Subscriber {
     );
   }
 
-  /** Returns the function that undoes later changes, for a savepoint. */
-  mark(): () => void {
-    const marked = this.#channels;
-    return () => void (this.#channels = marked);
+  /** For a savepoint. */
+  mark(): Channels {
+    return this.#channels;
+  }
+
+  rollBackTo(marked: Channels): void {
+    this.#channels = marked;
   }
 
   endTransaction(isCommitted: boolean): void {

@@ -42,6 +42,7 @@ import type { Sql, Target } from '../plpgsql/syntax.ts';
 import type { SettingValues } from '../settings/settings.ts';
 import {
   prepareStatement,
+  rowCountIn,
   settingsKey,
   type CodeStatement,
   type PreparedStatement,
@@ -292,12 +293,12 @@ export class RoutineExecution {
     return expression;
   }
 
-  /** @param edited The slot of a variable that the expression may change in place. */
+  /** @param edit How the expression changes a variable in place, if it may. */
   #compute(
     expression: CodeExpression,
     { slots: read }: Sql,
     { values, drafts }: Slots,
-    edited: number | undefined,
+    edit: CodeExpression['edits'][number] | undefined,
   ): Awaitable<Value> {
     const { context, clock } = this.#state;
     const params = read.map((slot) => values[slot]!);
@@ -316,9 +317,7 @@ export class RoutineExecution {
           });
         },
         edit:
-          edited === undefined
-            ? undefined
-            : (editor, args) => drafts!.edit(edited, editor, args, read, context),
+          edit && ((args) => drafts!.edit(read[edit.parameter]!, edit.editor, args, read, context)),
       });
     };
     return expression.readsSnapshot ? this.#asStatement(work) : work();
@@ -332,13 +331,11 @@ export class RoutineExecution {
   *evaluate(sql: Sql, slots: Slots, target?: AssignmentTarget, replaced?: number): Task<Datum> {
     const expression = this.#compile(sql, slots, target);
     if (expression !== undefined) {
-      const { editedParameter, readsSnapshot } = expression;
       // An expression with a snapshot may be repeated.
-      const isEdit =
-        editedParameter !== undefined && sql.slots[editedParameter] === replaced && !readsSnapshot;
-      const computed = this.#compute(expression, sql, slots, isEdit ? replaced : undefined);
+      const edit = expression.readsSnapshot ? undefined : editOf(replaced, expression, sql);
+      const computed = this.#compute(expression, sql, slots, edit);
       const value = computed instanceof Promise ? yield* awaited(computed) : computed;
-      if (!isEdit) slots.drafts?.share(value, sql.slots);
+      if (edit === undefined) slots.drafts?.share(value, sql.slots);
       return opened(value, expression.type);
     }
     if (target?.part !== undefined)
@@ -444,14 +441,15 @@ export class RoutineExecution {
       const command = session.prepareCommand(statement, declared, running.transaction!);
       if (command !== undefined) return yield* awaited(run(yield* awaited(command)));
       if (schemaChangeOf(tree) !== undefined) yield* this.#beginSchemaChange(sql.parsed);
-      else if (this.options.isStable !== true && !this.#transaction.readOnly)
-        yield* awaited(this.#transaction.code.makeRoom());
-      return yield* awaited(
-        this.#asStatement(
-          () => andThen(prepareStatement(session, statement, declared, running.transaction), run),
-          isWrite,
-        ),
+      else if (this.options.isStable !== true && !this.#transaction.readOnly) {
+        const making = this.#transaction.code.makeRoom();
+        if (making instanceof Promise) yield making;
+      }
+      const rows = this.#asStatement(
+        () => andThen(prepareStatement(session, statement, declared, running.transaction), run),
+        isWrite,
       );
+      return rows instanceof Promise ? yield* awaited(rows) : rows;
     } catch (error) {
       throw withContext(error, `SQL statement "${text.slice(0, 500)}"`);
     } finally {
@@ -499,12 +497,13 @@ export class RoutineExecution {
   ): Task<Rows> {
     // The statement can be a repetition.
     into?.clear();
-    const result = yield* awaited(starting);
+    const result = starting instanceof Promise ? yield* awaited(starting) : starting;
     const rows: SqlRow[] = [];
     let bytes = 0;
     try {
       while (rowsMax === 0 || rows.length < rowsMax) {
-        const batch = yield* awaited(result.next());
+        const reading = result.next();
+        const batch = reading instanceof Promise ? yield* awaited(reading) : reading;
         if (batch === undefined) break;
         if (into !== undefined) {
           for (const row of batch) yield* awaited(into.add(row));
@@ -519,7 +518,7 @@ export class RoutineExecution {
       const count =
         rowsMax > 0 && prepared.columns !== undefined
           ? rows.length
-          : Number(/ (\d+)$/.exec(result.commandTag)?.[1] ?? 0);
+          : (rowCountIn(result.commandTag) ?? 0);
       return { prepared, columns: prepared.columns, rows, count, bytes };
     } finally {
       result.close();
@@ -573,6 +572,15 @@ export class RoutineExecution {
     if (transaction !== this.#transaction)
       [this.#transaction, this.#current] = [transaction, undefined];
   }
+}
+
+function editOf(
+  replaced: number | undefined,
+  { edits }: CodeExpression,
+  { slots }: Sql,
+): CodeExpression['edits'][number] | undefined {
+  for (const edit of edits) if (slots[edit.parameter] === replaced) return edit;
+  return undefined;
 }
 
 export function collationAt(slots: Slots, slot: number): CollationRef | undefined {

@@ -21,6 +21,7 @@ test('a loop of changes copies its variable once, and seldom measures it', () =>
       ["text[] := '{}'", 'v := v || i::text'],
       ["int[] := '{}'", 'v := array_cat(v, ARRAY[i, i])'],
       ["int[] := '{}'", 'v := array_prepend(i, v)'],
+      ["int[] := '{}'", 'v := ARRAY[i, cardinality(v)] || v'],
       ["jsonb := '[]'", "v := v || jsonb_build_object('n', jsonb_array_length(v))"],
       ["jsonb := '{}'", "v := v || jsonb_build_object('k' || i, v ? 'k1')"],
       ["jsonb := '{}'", "v := jsonb_set(v, ARRAY['k' || i], to_jsonb(i))"],

@@ -35,8 +35,12 @@ function isSame(a: SessionSource, b: SessionSource): boolean {
     a.namespace === b.namespace &&
     (a.principal === b.principal || hasSameFields(a.principal, b.principal)) &&
     a.settings.length === b.settings.length &&
-    a.settings.every((pair, i) => hasSameFields(pair, b.settings[i]!))
+    (a.settings.length === 0 || haveSameSettings(a, b))
   );
+}
+
+function haveSameSettings(a: SessionSource, b: SessionSource): boolean {
+  return a.settings.every((pair, i) => hasSameFields(pair, b.settings[i]!));
 }
 
 /** Fields that are objects must be identical. */

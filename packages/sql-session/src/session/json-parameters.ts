@@ -53,6 +53,7 @@ export function withJsonTypes(
   declared: Declared,
   { params = [] }: Parameters,
 ): Declared | undefined {
+  if ((typedLikeAttributes?.size ?? 0) === 0 && !parameterTypes.includes(untyped)) return undefined;
   const own = (type: SqlType, i: number): SqlType | undefined => {
     const value = params[i] ?? null;
     if (value === null || typeof value === 'string') return undefined;

@@ -6,7 +6,7 @@ import { valueBytes } from '@themisdb/expression';
 import { toSqlError } from '@themisdb/sql';
 import { resultFormOf, type ResultForm } from './result-form.ts';
 import type { Portal } from '../statement/portal.ts';
-import type { SqlRow } from '../statement/statement.ts';
+import { rowCountIn, type SqlRow } from '../statement/statement.ts';
 import type { SqlSession } from './session.ts';
 import type { RowSink } from '../statement/run-statement.ts';
 import type { SqlRequest } from './request-session.ts';
@@ -26,17 +26,8 @@ export function* execute(
   },
 ): Task<Omit<SqlResponse, 'notices'>> {
   const memory = session.openResult();
-  const rows: Value[][] = [];
+  const rows: SqlRow[] = [];
   let streamed: RowSink['rows'] | undefined;
-  const collectLarge = async (batch: readonly SqlRow[], form: ResultForm): Promise<void> => {
-    const slice = session.access.timeSlice();
-    for (const row of batch) {
-      rows.push(
-        await convertedRow(row, (value, i) => form.convert(value, i, session.context), slice),
-      );
-      await onRows?.(form.columns, rows.splice(0));
-    }
-  };
   const collect: RowSink['rows'] = (batch, { columns }) => {
     if (columns === undefined) return;
     if (stream) return (streamed ??= stream(columns, session.context))(batch, portal);
@@ -47,19 +38,36 @@ export function* execute(
     if (portal.isFinal) memory.add(bytes);
     else memory.charge(bytes);
     const form = resultFormOf(columns, notation);
-    if (batchBytes >= largeBatchBytes) return collectLarge(batch, form);
-    form.appendRows(batch, rows, session.context);
+    if (batchBytes >= largeBatchBytes) return collectLarge(session, batch, form, rows, onRows);
+    for (let i = 0; i < batch.length; i++) rows.push(form.convertRow(batch[i]!, session.context));
     return onRows?.(form.columns, rows.splice(0));
   };
   portal.mayChangeColumns = true;
   try {
-    const tag = (yield* awaited(session.execute(portal, Infinity, isLast, { rows: collect })))!;
+    const running = session.execute(portal, Infinity, isLast, { rows: collect });
+    const tag = (running instanceof Promise ? yield* awaited(running) : running)!;
     const { columns = [] } = portal;
     if (streamed === undefined) stream?.(columns, session.context);
     return resultOf(portal, rows, tag, notation);
   } finally {
     memory.close();
     portal.close();
+  }
+}
+
+async function collectLarge(
+  session: SqlSession,
+  batch: readonly SqlRow[],
+  form: ResultForm,
+  rows: SqlRow[],
+  onRows: SqlRequest['onRows'],
+): Promise<void> {
+  const slice = session.access.timeSlice();
+  for (const row of batch) {
+    rows.push(
+      await convertedRow(row, (value, i) => form.convert(value, i, session.context), slice),
+    );
+    await onRows?.(form.columns, rows.splice(0));
   }
 }
 
@@ -73,7 +81,7 @@ export function pendingResult(
   notation: SqlRequest['notation'],
 ): Omit<SqlResponse, 'notices'> {
   const { bufferedRows, columns, commandTag } = portal;
-  const rows: Value[][] = [];
+  const rows: SqlRow[] = [];
   const form = resultFormOf(columns, notation);
   // This estimate is at most three times the true length.
   let left = 3 * responseLengthMax;
@@ -91,14 +99,14 @@ export function pendingResult(
 
 function resultOf(
   { columns }: Portal,
-  rows: Value[][],
+  rows: SqlRow[],
   tag: string,
   notation: SqlRequest['notation'],
 ): Omit<SqlResponse, 'notices'> {
   return {
     columns: resultFormOf(columns, notation).columns,
     rows,
-    row_count: Number(/ (\d+)$/.exec(tag)?.[1] ?? rows.length),
+    row_count: rowCountIn(tag) ?? rows.length,
     command_tag: tag,
   };
 }

@@ -37,6 +37,7 @@ export class ResultForm {
   readonly notation: SqlNotation | undefined;
   /** Undefined for a column that needs none. */
   readonly #conversions: readonly (Conversion | undefined)[];
+  readonly #isPlain: boolean;
 
   constructor(columns: Columns, notation: SqlNotation | undefined) {
     this.notation = notation;
@@ -57,6 +58,7 @@ export class ResultForm {
           : documentFormOf(type, typmod),
       );
     });
+    this.#isPlain = this.#conversions.every((convert) => convert === undefined);
   }
 
   convert(value: Value, column: number, context: SqlContext): Value {
@@ -64,17 +66,17 @@ export class ResultForm {
     return convert === undefined || value === null ? value : convert(value, context);
   }
 
-  appendRows(rows: readonly SqlRow[], into: Value[][], context: SqlContext): void {
+  /** A row that needs no conversion is not copied. */
+  convertRow(row: SqlRow, context: SqlContext): SqlRow {
     const conversions = this.#conversions;
-    for (const row of rows) {
-      const values = row.slice(0, conversions.length);
-      for (let i = 0; i < conversions.length; i++) {
-        const value = row[i] ?? null;
-        const convert = conversions[i];
-        values[i] = convert === undefined || value === null ? value : convert(value, context);
-      }
-      into.push(values);
+    if (this.#isPlain && row.length === conversions.length) return row;
+    const values = row.slice(0, conversions.length);
+    for (let i = 0; i < conversions.length; i++) {
+      const value = row[i] ?? null;
+      const convert = conversions[i];
+      values[i] = convert === undefined || value === null ? value : convert(value, context);
     }
+    return values;
   }
 }
 

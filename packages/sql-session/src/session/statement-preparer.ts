@@ -74,7 +74,10 @@ export class StatementPreparer implements Preparer {
     const parsed =
       hasOwnTree && all.length > 1 ? yield* this.#session.engine.cache.withTemplate(given!) : given;
     const template = parsed?.template;
-    if (parsed === undefined || template === undefined) return yield* awaited(prepareAsWritten());
+    if (parsed === undefined || template === undefined) {
+      const preparing = prepareAsWritten();
+      return preparing instanceof Promise ? yield* awaited(preparing) : preparing;
+    }
     this.#session.mustBeUsable(parsed);
     let prepared: PreparedStatement | undefined;
     try {

@@ -71,10 +71,14 @@ export class PortalRegistry {
     }
   }
 
-  /** Returns the function that closes the named portals that are created from now on, for a savepoint. */
-  mark(): () => void {
-    const last = this.#lastNumber;
-    return () => this.closeWhere((portal) => (this.#numbers.get(portal) ?? 0) > last);
+  /** For a savepoint. */
+  mark(): number {
+    return this.#lastNumber;
+  }
+
+  /** Closes the named portals that were created after a mark. */
+  rollBackTo(marked: number): void {
+    this.closeWhere((portal) => (this.#numbers.get(portal) ?? 0) > marked);
   }
 
   /** Returns the function that names a present cursor which has been moved or closed by then. Neither can be undone. */

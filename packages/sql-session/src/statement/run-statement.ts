@@ -483,12 +483,18 @@ export class StatementRunner {
   /** Computes rows until the portal has some, or has ended. */
   #fill(portal: Portal): Awaitable<void> {
     while (portal.isLive && !portal.hasBufferedRows) {
-      const filling = portal.usesTransaction
-        ? this.#owner.block.use(() => portal.fill())
-        : portal.fill();
-      if (filling instanceof Promise) return filling.then(() => this.#fill(portal));
+      const filling = portal.usesTransaction ? this.#fillInBlock(portal) : portal.fill();
+      if (filling instanceof Promise) return this.#fillAfter(filling, portal);
     }
     return undefined;
+  }
+
+  #fillInBlock(portal: Portal): Awaitable<void> {
+    return this.#owner.block.use(() => portal.fill());
+  }
+
+  #fillAfter(filling: Promise<void>, portal: Portal): Promise<void> {
+    return filling.then(() => this.#fill(portal));
   }
 
   // The remaining members serve the commands that contain a statement, and the end of a batch or a transaction.

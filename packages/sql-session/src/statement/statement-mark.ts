@@ -63,6 +63,6 @@ export class StatementMark implements SessionMark {
   }
 
   end(): void {
-    for (const release of this.#releases) release();
+    for (let i = 0; i < this.#releases.length; i++) this.#releases[i]!();
   }
 }

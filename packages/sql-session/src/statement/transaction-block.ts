@@ -783,12 +783,18 @@ export class TransactionBlock implements ConstraintModes {
 
   /** Like `markSession`, but the advisory locks stay. */
   markWithoutLocks(): () => void {
-    const { sequences, roles, listener, portals } = this.#owner;
+    const owner = this.#owner;
     const overrides = this.#overrides;
-    const restores = [sequences.mark(), roles.mark(), listener.mark(), portals.mark()];
+    const sequences = owner.sequences.mark();
+    const roles = owner.roles.mark();
+    const channels = owner.listener.mark();
+    const portals = owner.portals.mark();
     return () => {
       this.#overrides = overrides;
-      for (const restore of restores) restore();
+      owner.sequences.rollBackTo(sequences);
+      owner.roles.rollBackTo(roles);
+      owner.listener.rollBackTo(channels);
+      owner.portals.rollBackTo(portals);
     };
   }
 

@@ -47,6 +47,11 @@ interface Pending {
   readonly base: SqlRoles;
 }
 
+interface RolesMark {
+  readonly pending: Pending | undefined;
+  readonly statements: readonly string[];
+}
+
 /** A new role of the same name is another role. */
 function mustStillExist(role: SqlRole | undefined, roles: SqlRoles): void {
   if (role !== undefined && roles.get(role.name)?.oid !== role.oid)
@@ -435,10 +440,14 @@ export class SessionRoles implements SettingsGuard {
     );
   }
 
-  /** Returns the function that undoes later changes, for a savepoint. */
-  mark(): () => void {
-    const marked = [this.#pending, this.statements] as const;
-    return () => void ([this.#pending, this.statements] = marked);
+  /** For a savepoint. */
+  mark(): RolesMark {
+    return { pending: this.#pending, statements: this.statements };
+  }
+
+  rollBackTo({ pending, statements }: RolesMark): void {
+    this.#pending = pending;
+    this.statements = statements;
   }
 
   endTransaction(): void {

@@ -51,3 +51,8 @@ CREATE FUNCTION nulls() RETURNS text LANGUAGE plpgsql AS $$ DECLARE a int[]; j j
 SELECT nulls();
 --> SELECT 1 (nulls 25)
 --> ["{1,NULL,NULL,4} t"]
+CREATE FUNCTION fronts() RETURNS text LANGUAGE plpgsql AS $$ DECLARE a int[]; b int[] := '{1}'; c int[]; m int[] := '{{1,2}}'; n int[]; BEGIN a := b || a; a := ARRAY[2] || a; c := a; a := b || a; b[1] := 9; a := a || a; a := '{}'::int[] || a; c := a || c; a[1] := 7; m := ARRAY[3, 4] || m; n := m; m := '{{5,6}}'::int[] || m; m[3][1] := 0; b := array_fill(8, '{2000}') || b; b := ARRAY[6] || b; RETURN concat_ws(' ', a, b[1:2], b[2001:2002], c, m, n); END $$;
+--> CREATE FUNCTION
+SELECT fronts();
+--> SELECT 1 (fronts 25)
+--> ["{7,2,1,1,2,1} {6,8} {8,9} {1,2,1,1,2,1,2,1} {{5,6},{3,4},{0,2}} {{3,4},{1,2}}"]

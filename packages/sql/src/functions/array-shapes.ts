@@ -2,7 +2,7 @@
 import { equalValues, isArray, compareValues, type Value } from '@themisdb/base';
 import { callUnitsMax, documentUnits, elementUnits, spend } from '../budget.ts';
 import { type SqlContext, type SqlType } from '../contract.ts';
-import { appended, spliced, writable } from '../drafts.ts';
+import { appended, joined, spliced, writable } from '../drafts.ts';
 import { sqlError } from '../errors.ts';
 import { newer, volatile, type Library } from '../routines/definition.ts';
 import { edits, shallow, shaped, takesNulls, total } from '../routines/definition.ts';
@@ -179,14 +179,14 @@ function concatenated(
   context: SqlContext,
 ): List | null {
   if (!a?.length || !b?.length) return a?.length ? a : (b ?? a);
-  reserveElements(a.length + b.length, context, a.length);
+  reserveElements(a.length + b.length, context, Math.max(a.length, b.length));
   const depth = Math.max(shapeOf(element, a).length, shapeOf(element, b).length);
   const [first, second] = [a, b].map((each) =>
     shapeOf(element, each).length < depth ? [asItem(element, each)] : each,
   ) as [List, List];
   if (!equalValues(shapeOf(element, first).slice(1), shapeOf(element, second).slice(1)))
     throw sqlError('2202E', 'cannot concatenate incompatible arrays');
-  return appended(first, second, context);
+  return joined(first, second, context);
 }
 
 function accumulated(
@@ -281,14 +281,14 @@ export function defineArrayShapes(library: Library): void {
     ({ result }) =>
       ([first, items], context) =>
         spliced(plain(result, items), 0, 0, [first], context),
-    { ...flags, editedArgument: 1 },
+    { ...flags, editedArguments: [1] },
   );
   library.generic<[List | null, List | null]>(
     `|| array_cat(${array}, ${array}) → ${array}`,
     ({ result }) =>
       (args, context) =>
         concatenated(result.element!, ...args, context),
-    { ...flags, ...edits },
+    { ...flags, editedArguments: [0, 1] },
   );
   library.define<[List]>('unnest(anyarray) → setof anyelement', ([items]) => items, shallow);
   // The operand of ANY and ALL.

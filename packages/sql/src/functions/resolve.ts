@@ -354,13 +354,13 @@ function instantiate({
   return meteredAggregate(implementation, call);
 }
 
-/** Returns the form of a routine that changes drafts in place, if it has one. */
-export function editorOf({ signature, parameterTypes, resultType }: Routine): Editor | undefined {
+/** Returns the forms of a routine that change drafts in place, one for each argument that can be edited. */
+export function editorsOf({ signature, parameterTypes, resultType }: Routine): Editor[] {
   const definition = definitionOf(signature.text);
-  if (definition === undefined || definition.editedArgument === -1) return undefined;
+  if (definition === undefined || definition.editedArguments.length === 0) return [];
   const call = { parameters: parameterTypes, result: resultType };
   const routine = flattening(definition.instantiate(call) as ScalarRoutine, definition, call);
-  return editing(routine, parameterTypes, definition.editedArgument);
+  return definition.editedArguments.map((position) => editing(routine, parameterTypes, position));
 }
 
 function instantiateConversion(converting: Routine): ScalarRoutine {

@@ -106,7 +106,7 @@ function parseDefinition(
     isInterruptible: flags.isInterruptible ?? false,
     isShaped: flags.isShaped ?? false,
     isNewer: flags.isNewer ?? false,
-    editedArgument: flags.editedArgument ?? -1,
+    editedArguments: flags.editedArguments ?? [],
   };
 }
 
@@ -206,7 +206,7 @@ export const volatile: RoutineFlags = { volatility: 'volatile' };
 export const newer: RoutineFlags = { isNewer: true };
 
 /** For routines that return their first argument with a change. */
-export const edits: RoutineFlags = { editedArgument: 0 };
+export const edits: RoutineFlags = { editedArguments: [0] };
 
 /** For routines that regard the dimensions of arrays. */
 export const shaped: RoutineFlags = { isShaped: true };

@@ -1,3 +1,4 @@
+import { noItems } from '@themisdb/base';
 import { attributeOfColumn } from '@themisdb/protocol';
 import {
   type CollectionInfo,
@@ -26,7 +27,9 @@ export function findColumn(
   name: string,
 ): ColumnSpec | undefined {
   const escaped = attributeOfColumn(name);
-  return columns?.find((column) => column.name === name || column.name === escaped);
+  for (const column of columns ?? noItems)
+    if (column.name === name || column.name === escaped) return column;
+  return undefined;
 }
 
 /** Returns the field by which an index names a column, quoted if it would read as a path or a call. */

@@ -43,6 +43,8 @@ export class EntryEncoder {
   readonly precompute: ((document: Value) => Iterable<void> | undefined) | undefined;
   readonly #keys: KeySpace;
   readonly #writer = new TupleWriter();
+  /** The start of every key. */
+  readonly #head: Uint8Array;
   readonly #tuplesOf: (document: Value) => readonly (readonly Value[])[];
   /** The top-level attributes that determine the entries, if they are known. */
   readonly attributes: readonly string[] | undefined;
@@ -50,6 +52,7 @@ export class EntryEncoder {
   constructor(keys: KeySpace, index: IndexInfo, kind: IndexKind) {
     assert(kind.type === index.type, 'an index is read and written by its own kind');
     this.#keys = keys;
+    this.#head = new TupleWriter().u32(keys.shard).u8(space.index).u32(index.id).finish();
     this.index = index;
     this.#tuplesOf = kind.tuplesOf?.(index) ?? (() => []);
     this.check = kind.check?.(index);
@@ -146,7 +149,7 @@ export class EntryEncoder {
   }
 
   #start(): void {
-    this.#writer.truncate(0).u32(this.#keys.shard).u8(space.index).u32(this.index.id);
+    this.#writer.truncate(0).bytes(this.#head);
   }
 
   #value(values: readonly Value[], document: Value): Uint8Array {

@@ -1,4 +1,5 @@
 import {
+  andThen,
   type Awaitable,
   type Value,
   type ValueObject,
@@ -347,7 +348,8 @@ export class TransactionWriter {
   }
 
   *#insertRow(change: RowChange, row: ValueObject): Task<WriteResult> {
-    yield* this.#setNewRow(change, row);
+    const setting = this.#setNewRow(change, row);
+    if (setting instanceof Promise) yield setting;
     if (change.options.step !== 'propose') return yield* this.#store(change);
     yield* change.encode();
     const { collection, uuid, key, body } = change;
@@ -355,19 +357,11 @@ export class TransactionWriter {
   }
 
   /** Gives a new row its defaults and its key, and applies the rules to it. */
-  *#setNewRow(change: RowChange, given: ValueObject): Task<void> {
+  #setNewRow(change: RowChange, given: ValueObject): Awaitable<void> {
     const state = this.#state;
-    const { collection } = change;
     const rules = change.options.isStored === true ? undefined : change.rules;
-    const drawing = tryAwaitDefaults(state, this, collection, rules, given);
-    const row = drawing === undefined ? given : yield* awaited(drawing);
-    change.setInserted(storedFormOf(state, collection, rules, row, change.isTyped));
-  }
-
-  /** Step 2 for one row of a batch. */
-  *#encodeNewRow(change: RowChange, given: ValueObject): Task<void> {
-    yield* this.#setNewRow(change, given);
-    yield* change.encode();
+    const row = tryAwaitDefaults(state, this, change.collection, rules, given) ?? given;
+    return andThen(row, setInserted, change, state, rules);
   }
 
   /** Inserts rows one after another, and returns the error of each that is refused. */
@@ -406,7 +400,7 @@ export class TransactionWriter {
     let entries = 0;
     for (const document of documents) {
       const change = new RowChange(state, 'insert', collection, options);
-      const encoding = attempt(() => perform(this.#encodeNewRow(change, document)));
+      const encoding = attempt(() => andThen(this.#setNewRow(change, document), encode, change));
       const refusal = encoding instanceof Promise ? await attemptLater(() => encoding) : encoding;
       changes.push(refusal ?? change);
       if (refusal === undefined) {
@@ -589,6 +583,17 @@ export class TransactionWriter {
     return (rules !== undefined || indexes.length > 0) && this.#state.slice.isOver;
   }
 }
+
+function setInserted(
+  row: ValueObject,
+  change: RowChange,
+  state: TransactionState,
+  rules: CollectionRules | undefined,
+): void {
+  change.setInserted(storedFormOf(state, change.collection, rules, row, change.isTyped));
+}
+
+const encode = (_: void, change: RowChange): Awaitable<void> => perform(change.encode());
 
 const isEncoded = (change: Attempted): change is RowChange => change instanceof RowChange;
 

@@ -1,7 +1,7 @@
 // The expressions of stored code. Those without subqueries skip the planner, and are evaluated directly.
 import { awaited, perform, type Awaitable, type Task, type Value } from '@themisdb/base';
 import {
-  editorOf,
+  editorsOf,
   mustFitBudget,
   type Editor,
   type pg,
@@ -42,8 +42,14 @@ export interface CodeEvaluation {
     through: NonNullable<Extract<PlanNode, { type: 'let' }>['through']>,
     args: Value,
   ): Awaitable<Value>;
-  /** Runs the outermost call instead, if the result is assigned to `CodeExpression.editedParameter`. */
-  readonly edit?: ((editor: Editor, args: readonly Value[]) => Value) | undefined;
+  /** Runs the outermost call instead, if the result is assigned to the parameter of one of `CodeExpression.edits`. */
+  readonly edit?: ((args: readonly Value[]) => Value) | undefined;
+}
+
+interface CodeEdit {
+  /** The position of a parameter of which the result is a changed copy, as in `array_append($1, 7)`. */
+  readonly parameter: number;
+  readonly editor: Editor;
 }
 
 export interface CodeExpression {
@@ -54,8 +60,7 @@ export interface CodeExpression {
   readonly readsSnapshot: boolean;
   readonly isVolatile: boolean;
   readonly sessionCalls: ReadonlySet<string>;
-  /** The position of the parameter of which the result is a changed copy, as in `array_append($1, 7)`. */
-  readonly editedParameter: number | undefined;
+  readonly edits: readonly CodeEdit[];
   evaluate(params: readonly Value[], clock: Value, evaluation: CodeEvaluation): Awaitable<Value>;
 }
 
@@ -74,16 +79,14 @@ function needsPlanner(tree: unknown, schema: SqlSchema): boolean {
   return needs;
 }
 
-function editIn(
-  call: Expression,
-  parameters: number,
-): { call: Extract<Expression, { type: 'Call' }>; editor: Editor; parameter: number } | undefined {
-  if (call.type !== 'Call') return undefined;
-  const editor = editorOf(call.routine);
-  const edited = editor && call.arguments[editor.position];
-  const parameter =
-    edited?.type === 'Reference' ? Number(/^@(\d+)$/.exec(edited.name)?.[1]) - 1 : NaN;
-  return parameter < parameters ? { call, editor: editor!, parameter } : undefined;
+function editsIn(call: Expression, parameters: number): CodeEdit[] {
+  if (call.type !== 'Call') return [];
+  return editorsOf(call.routine).flatMap((editor) => {
+    const edited = call.arguments[editor.position];
+    const parameter =
+      edited?.type === 'Reference' ? Number(/^@(\d+)$/.exec(edited.name)?.[1]) - 1 : NaN;
+    return parameter < parameters ? [{ editor, parameter }] : [];
+  });
 }
 
 /** Compiles an expression over parameters. Returns undefined if it has to run as a query. */
@@ -131,14 +134,15 @@ export function compileCodeExpression(
     run: compile(each.value),
   }));
   const [last, constants] = [compile(value.expression), [...literals.values()]];
-  const edit = editIn(value.expression, declared.length);
-  const operands = edit?.call.arguments.map(compile);
+  const edits = editsIn(value.expression, declared.length);
+  const call = edits.length > 0 && value.expression.type === 'Call' ? value.expression : undefined;
+  const operands = call?.arguments.map(compile);
   function finish(row: Value[], evaluation: CodeEvaluation): Value {
     if (evaluation.edit === undefined) return last(row, evaluation.context);
     const args: Value[] = [];
     for (const operand of operands!) args.push(operand(row, evaluation.context));
-    const isNull = edit!.call.routine.isStrict && args.includes(null);
-    return isNull ? null : evaluation.edit(edit!.editor, args);
+    const isNull = call!.routine.isStrict && args.includes(null);
+    return isNull ? null : evaluation.edit(args);
   }
   function* stepwise(row: Value[], evaluation: CodeEvaluation): Task<Value> {
     for (const { run, through, register } of steps) {
@@ -149,7 +153,7 @@ export function compileCodeExpression(
     return finish(row, evaluation);
   }
   return {
-    editedParameter: edit?.parameter,
+    edits,
     type: value.type,
     definitions: [...context.definitions],
     sessionCalls: context.sessionCalls,

@@ -239,7 +239,8 @@ async function finishRows(
   run: Execution,
 ): Promise<Batch> {
   const out: Batch = [];
-  for (const [i, result] of results.entries()) {
+  for (let i = 0; i < results.length; i++) {
+    const result = results[i]!;
     // A join of SQL can match a point several times.
     if (
       'error' in result &&

@@ -195,19 +195,21 @@ export class SessionSequences {
     }
   }
 
-  /** Returns the function that undoes later restarts, for a savepoint. As in PostgreSQL, `nextval` and `setval` stay in effect. */
-  mark(): () => void {
-    const marked = this.#private.size === 0 ? noStates : new Map(this.#private);
-    return () => {
-      for (const id of this.#private.keys()) {
-        let state = this.#private.get(id);
-        while (state?.restart !== undefined && state.restart !== marked.get(id)?.restart)
-          state = state.restart.before;
-        if (state !== undefined && (marked.has(id) || this.#isPrivate({ id })))
-          this.#private.set(id, state);
-        else this.#private.delete(id);
-      }
-    };
+  /** For a savepoint. */
+  mark(): ReadonlyMap<number, PrivateState> {
+    return this.#private.size === 0 ? noStates : new Map(this.#private);
+  }
+
+  /** Undoes the restarts after a mark. As in PostgreSQL, `nextval` and `setval` stay in effect. */
+  rollBackTo(marked: ReadonlyMap<number, PrivateState>): void {
+    for (const id of this.#private.keys()) {
+      let state = this.#private.get(id);
+      while (state?.restart !== undefined && state.restart !== marked.get(id)?.restart)
+        state = state.restart.before;
+      if (state !== undefined && (marked.has(id) || this.#isPrivate({ id })))
+        this.#private.set(id, state);
+      else this.#private.delete(id);
+    }
   }
 
   endTransaction(): void {

@@ -274,6 +274,7 @@ describe('editing and querying on a cluster with users', needsChromium, () => {
     await inspect(page, 'audit-rows');
     await link(page, 'Tenants').click();
     await page.getByRole('row', { name: /demo.*0 of 77/ }).waitFor();
+    await page.getByText('Nobody has been erased here').waitFor();
     await inspect(page, 'tenants-limits');
   });
 

@@ -4,3 +4,4 @@ export { peekHead } from './repository/files.ts';
 export type { Manifest, Origin } from './repository/manifest.ts';
 export { BackupRepository, type ChainSummary } from './repository/repository.ts';
 export { openTarget, type TargetOptions } from './targets/open-target.ts';
+export type { ListedErasure } from '@themisdb/database';

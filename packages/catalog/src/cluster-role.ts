@@ -14,6 +14,9 @@ export function clusterRoleOf(
 /** A standby has a system collection of this name while it follows only some shards of its primary. */
 export const partialMarker = 'partial';
 
+/** The system collection in which a cluster lists its erasures. A standby follows it. */
+export const erasuresCollection = 'erasures';
+
 /** Returns the warning that the readers of such a standby get. */
 export function partialStandbyWarning(catalog: Pick<Catalog, 'find'>): string | undefined {
   return (

@@ -32,6 +32,7 @@ export type {
 } from './catalog.ts';
 export {
   clusterRoleOf,
+  erasuresCollection,
   mustBePrimary,
   partialMarker,
   partialStandbyWarning,
@@ -93,6 +94,7 @@ export type {
   NamespaceLimits,
 } from './sql-definition.ts';
 export { hasAuditOption, isAudited, withAuditOption } from './audited-tables.ts';
+export { declaredReferencesOf, tryParseReferences } from './declared-references.ts';
 export { limitsOf } from './namespace-limits.ts';
 export {
   collectionNameOf,

@@ -58,6 +58,7 @@ import { SequenceBlocks } from './sequences/blocks.ts';
 import { LeaderSequences } from './sequences/sequences.ts';
 import { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
 import { splitRows } from './transaction/bulk/split-rows.ts';
+import { scanPast } from './transaction/as-of.ts';
 import { StoreTransaction } from './transaction/transaction.ts';
 import type { TransactionDeps } from './transaction/deps.ts';
 import { TransactionState } from './transaction/state.ts';
@@ -363,6 +364,10 @@ export class Coordinator implements Store, ChangeFeed {
 
   shardsOf(snapshot: Transaction): ShardStates {
     return (snapshot as StoreTransaction).transactionState.reads.view.fixed!;
+  }
+
+  scanPast(snapshot: Transaction, collection: CollectionInfo): ReturnType<Store['scanPast']> {
+    return scanPast((snapshot as StoreTransaction).transactionState, collection);
   }
 
   absentFormerOwners(

@@ -205,3 +205,16 @@ export {
   mayHaveLongNumber,
   mustKeepNumbersIn,
 } from './import/rounded-numbers.ts';
+export { describeErasure, erasePerson, listErasures, previewErasure } from './erasure/erase.ts';
+export { tablesWithPast } from './erasure/find-person.ts';
+export {
+  changeErasureRecord,
+  erasuresInState,
+  readErasureRecords,
+  readErasures,
+  summaryOf as summaryOfErasure,
+  timeOfErasure,
+  type Erasure,
+} from './erasure/records.ts';
+export { eraserOf, forTarget, Traces, type Cause, type ListedErasure } from './erasure/traces.ts';
+export type { Row as TracedRow, Table as TracedTable } from '@themisdb/models';

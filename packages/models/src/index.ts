@@ -114,3 +114,15 @@ export {
   type Encoding,
 } from './relational/external-values.ts';
 export { noPartitionFor } from './relational/partition-rules.ts';
+export {
+  findReferring,
+  findRows,
+  keyText,
+  References,
+  rowOf,
+  rowWithKey,
+  valuesText,
+  type Reference,
+  type Row,
+  type Table,
+} from './relational/references.ts';

@@ -6,6 +6,7 @@ export {
   type ChainSummary,
   type Manifest,
   type Origin,
+  type ListedErasure,
 } from '@themisdb/backup/repository';
 export { scavengeBuffers, tuneGarbageCollector } from './env/tune-gc.ts';
 export { openRepository } from './node/open-repository.ts';

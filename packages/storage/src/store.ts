@@ -1,11 +1,19 @@
 import type { TokenRange } from '@themisdb/sharding';
 import type { Catalog, CollectionInfo, IndexInfo, IndexStatistics } from '@themisdb/catalog';
-import { eraseEvents, eraseMovedChanges } from './changes/erase-moved.ts';
+import {
+  eraseEvents,
+  eraseMovedChanges,
+  eraseQuotedKeys,
+  eraseQuotedRows,
+} from './changes/erase-moved.ts';
+import { BodyArena } from './commit/document.ts';
+import type { Eraser } from './contract/eraser.ts';
 import type { StoreStats } from './contract/store.ts';
 import type { Timestamp } from './contract/transaction.ts';
 import { msOfTimestamp } from './format/timestamp.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
+import { eraseVersions } from './mvcc/erase-versions.ts';
 import { ReadView } from './mvcc/read-views.ts';
 import type { Participant } from './participant/participant.ts';
 import { redactResponses, type Redaction } from './changes/redact-responses.ts';
@@ -90,6 +98,37 @@ export class ShardStore {
       (await eraseEvents(context, ids, isLeading)) ??
       (await redactResponses(context, redaction, isLeading))
     );
+  }
+
+  /** Takes the rows of an erasure from the history, the change feed and the stored responses. The result is that of `eraseMoved`. */
+  async eraseHistory(eraser: Eraser, redaction: Redaction): Promise<number | undefined> {
+    const { context } = this;
+    const { isLeading } = context.pipeline;
+    const { isMoving } = this.#checkpointer;
+    const arena = new BodyArena(context.limits);
+    const encode = arena.encode.bind(arena);
+    const waits = [
+      (await eraseVersions({ context, eraser, encode, isMoving })) ? undefined : 0,
+      await eraseQuotedKeys(context, eraser, isLeading),
+      await redactResponses(context, redaction, isLeading),
+    ].filter((waitMs) => waitMs !== undefined);
+    return waits.length === 0 ? undefined : Math.max(...waits);
+  }
+
+  /** Continues `eraseHistory` with all that only subscribers and the files still show. */
+  async eraseRemnants(eraser: Eraser): Promise<number | undefined> {
+    const { context } = this;
+    // An abandoned restore can have copied the rows into any namespace.
+    const abandoned = context.views.current.catalog.dropped.filter(
+      ({ info }) => info.state === 'hidden',
+    );
+    if (!(await this.#checkpointer.droppedRows.erase(abandoned))) return 0;
+    const waitMs = await eraseQuotedRows(context, eraser, context.pipeline.isLeading);
+    if (waitMs !== undefined) return waitMs;
+    await context.splits.disowned.pending;
+    await context.searchIndexes.expunge();
+    context.columns.clear();
+    return undefined;
   }
 
   /** See `Store.endPurgeOfDropped`. */

@@ -108,8 +108,8 @@ export interface BackedUpIndex extends IndexSpec {
 /** One write to the collection `id`. */
 export type BackedUpChange = { readonly id: number; readonly version: string } & (
   | { readonly put: ValueObject }
-  /** The `_key` of a document or a series. */
-  | { readonly remove: string }
+  /** The `_key` of a document or a series, or its uuid if an erasure has taken the key. */
+  | { readonly remove: string; readonly isUuid?: true }
   | { readonly points: BackedUpPoints }
 );
 

@@ -3,11 +3,15 @@
 // Scheduled incremental backups are not jobs. They are too frequent to list, and continue during a full backup.
 
 import {
+  forTarget,
+  readErasures,
   StoredState,
+  timeOfErasure,
   type JobAttempt,
   type JobOutcome,
   type JobRegistry,
   type JobType,
+  type ListedErasure,
   type StateStore,
 } from '@themisdb/database';
 import type { AuthRecord, AuthStore } from '@themisdb/auth';
@@ -20,9 +24,11 @@ import {
   type BackupResult,
   type BackupSchedule,
   type BackupStatus,
+  type ErasureBackup,
   type RestoreRequest,
 } from '@themisdb/protocol';
 import { partialBackupText } from '../format/format.ts';
+import { timeOfChain } from '../repository/chain.ts';
 import type { Manifest } from '../repository/manifest.ts';
 import { type RestorePlan, type BackupRepository } from '../repository/repository.ts';
 import type { SourceChoice } from '../repository/sources.ts';
@@ -204,6 +210,42 @@ export class BackupService {
     );
   }
 
+  /** Adds erasures to the list in the target, if there is one. */
+  async listErasures(erasures: readonly ListedErasure[], signal: AbortSignal): Promise<void> {
+    if (this.#deps.openRepository !== undefined)
+      await this.repository(signal)
+        .erasuresOf(await this.source())
+        .add(erasures);
+  }
+
+  /** Names the chains of this cluster that may have the data of an erased person. */
+  async holdersOf(erasure: ListedErasure, signal: AbortSignal): Promise<ErasureBackup[]> {
+    if (this.#deps.openRepository === undefined) return [];
+    const repository = this.repository(signal);
+    const { schedule } = (await this.#store.read()) ?? {};
+    const chains = await Promise.all(
+      (await repository.erasuresOf(await this.source()).chains()).map(async (chain) => {
+        const manifest = await chain.intactManifest();
+        const isScheduled = manifest !== undefined && manifest.isDownloaded !== true;
+        return { chain: chain.name, fromMs: timeOfChain(chain.name), isScheduled };
+      }),
+    );
+    // A chain goes with the first full backup after its successor has become older than the retention.
+    const keptUntil = (fromMs: number, { keep_ms, full_every_ms }: BackupSchedule): string => {
+      const successor = chains.find((each) => each.isScheduled && each.fromMs > fromMs);
+      const endMs =
+        (successor?.fromMs ?? Math.max(fromMs + full_every_ms, this.#nowMs())) + keep_ms;
+      return new Date(Math.max(endMs, this.#nowMs()) + full_every_ms).toISOString();
+    };
+    return chains
+      .filter(({ fromMs }) => fromMs <= timeOfErasure(erasure))
+      .map(({ chain, fromMs, isScheduled }) => ({
+        target: repository.target.description,
+        chain,
+        kept_until: schedule !== undefined && isScheduled ? keptUntil(fromMs, schedule) : null,
+      }));
+  }
+
   /** Takes an incremental backup now if backups are scheduled, and ignores a failure. */
   async flush(signal: AbortSignal): Promise<void> {
     if ((await this.#store.read())?.schedule !== undefined)
@@ -328,6 +370,8 @@ export class BackupService {
         bytes,
         time_ms: timeMs,
       };
+      // This mends a list that has lost files.
+      await this.listErasures(await readErasures(this.#deps.database), signal);
       this.#deps.onBackup({ ...job, result });
       return { result, ...(omittedShards && { warnings: [partialBackupText(omittedShards)] }) };
     } catch (error) {
@@ -402,9 +446,18 @@ export class BackupService {
     if (checkpoint === undefined && request.source === undefined) await this.#mustNotBeAhead(plan);
     const chosen = { timeMs: plan.timeMs, source: plan.source };
     if (checkpoint === undefined) await save(chosen);
+    // The target may lack the latest erasures, and does not list them for another source.
+    const own = await readErasures(this.#deps.database);
+    const listed = new Set(plan.erasures.map(({ id }) => id));
     const online: OnlineRestore = {
       savedIds: checkpoint?.savedIds,
-      saveIds: (savedIds) => save({ ...chosen, savedIds }),
+      saveIds: async (savedIds) => {
+        if ((await readErasures(this.#deps.database)).length > own.length)
+          throw themisError('WRITE_CONFLICT', {
+            message: 'a person was erased during the restore',
+          });
+        await save({ ...chosen, savedIds });
+      },
       restoreUsers: (records) =>
         this.#deps.users.change(async (change) => {
           if (change.users().some(({ leavesOpen }) => !leavesOpen)) return false;
@@ -414,6 +467,7 @@ export class BackupService {
     };
     const { count, warnings } = await restore(this.#deps.database, plan.parts, {
       upTo: plan.upTo,
+      erasures: [...plan.erasures, ...own.filter(({ id }) => !listed.has(id)).map(forTarget)],
       request: { ...request, to_ms: plan.timeMs },
       online,
       signal,

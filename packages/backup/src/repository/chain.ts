@@ -12,6 +12,7 @@ const manifestPattern = /^(\d{6,7})\.(?:manifest|json)$/;
 const dataPattern = /^\d{6,7}-[\w-]+\.(?:jsonl|runs)(?:\.br)?(?:\.enc)?$/;
 /** File managers leave these in the folders that they show. */
 const harmlessPattern = /^(?:\.DS_Store|\._.*|Thumbs\.db|desktop\.ini)$/;
+const erasurePattern = /^([\da-f]{32})\.erased$/;
 const sourceFile = 'source';
 
 /** A full backup with the incremental backups that continue it. */
@@ -23,6 +24,8 @@ export class Chain {
   readonly sizes: ReadonlyMap<string, number>;
   /** The files and folders that no known format has. */
   readonly unknownNames: readonly string[];
+  /** The ids of the later erasures whose secrets the chain has. */
+  readonly erasures: Set<string> = new Set();
   readonly #target: BackupTarget;
   /** The path of each manifest, by its number. */
   readonly #manifests = new Map<number, string>();
@@ -34,7 +37,9 @@ export class Chain {
     const unknown = [...folders];
     for (const file of files.keys()) {
       const number = manifestPattern.exec(file)?.[1];
-      if (number !== undefined) this.#manifests.set(Number(number), `${name}/${file}`);
+      const erasure = erasurePattern.exec(file)?.[1];
+      if (erasure !== undefined) this.erasures.add(erasure);
+      else if (number !== undefined) this.#manifests.set(Number(number), `${name}/${file}`);
       else if (file !== sourceFile && !dataPattern.test(file) && !harmlessPattern.test(file))
         unknown.push(file);
     }

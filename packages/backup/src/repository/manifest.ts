@@ -51,7 +51,7 @@ export interface StoredManifest extends Manifest {
   isSignedBy(keys: BackupKeys): boolean;
 }
 
-/** The layout of a chain. Format 4 has added its file `source`. */
+/** The layout of a chain. Format 4 has added its file `source`, and erasures (see erasure-list.ts). */
 export const chainFormat = 4;
 const oldestFormat = 3;
 const envelope = z.object({
@@ -104,7 +104,7 @@ export function decodeManifest(bytes: Buffer): StoredManifest | undefined {
   return data && { ...data, format, isSignedBy: (keys) => keys.sign(text) === stored.hmac };
 }
 
-function tryJson(bytes: Buffer): unknown {
+export function tryJson(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString());
   } catch {

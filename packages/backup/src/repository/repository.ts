@@ -17,12 +17,14 @@
 // 4. Only a chain that is known to be the caller's is ever removed (see prune.ts).
 
 import { randomBytes } from 'node:crypto';
+import type { ListedErasure } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, timestampOfMs } from '@themisdb/storage/timestamp';
 import { damagedFile, type BackupTarget } from '../targets/target.ts';
 import { BackupKeys, unencrypted, type FileProtection } from './backup-keys.ts';
 import { BackupWriter, manifestName, timeOfHead, type WriterSettings } from './backup-writer.ts';
 import { Chain, chainNames, markSource, timeOfChain } from './chain.ts';
+import { ErasureList } from './erasure-list.ts';
 import { checkedBytes, readFile } from './files.ts';
 import {
   chainFormat,
@@ -43,6 +45,7 @@ export interface RestorePlan {
   readonly isDownloaded: boolean;
   readonly source: string;
   readonly parts: readonly Part[];
+  readonly erasures: readonly ListedErasure[];
   /** The last version to restore. */
   readonly upTo: string | undefined;
   /** The time that is reached. */
@@ -215,6 +218,7 @@ export class BackupRepository {
     }
     return {
       source,
+      erasures: await this.erasuresOf(source).of(chain),
       parts: manifests.map((manifest) => () => this.#read(manifest, signal)),
       upTo,
       timeMs,
@@ -231,12 +235,18 @@ export class BackupRepository {
     options: VerifyOptions & SourceChoice & { readonly isLatestOnly: boolean },
   ): Promise<number> {
     let count = 0;
-    for (const chain of (await this.#choose(options)).chains) {
+    const { source, chains } = await this.#choose(options);
+    for (const chain of chains) {
+      await this.erasuresOf(source).of(chain);
       await this.#verify(await this.#manifestsOf(chain, undefined), options);
       count += chain.length;
       if (options.isLatestOnly) break;
     }
     return count;
+  }
+
+  erasuresOf(source: string): ErasureList {
+    return new ErasureList(this.target, source, (manifest) => this.#keysOf(manifest));
   }
 
   /** See `pruneChains`. */

@@ -1,5 +1,5 @@
 import { formatVersion, oldestFormatVersion } from '@themisdb/storage';
-import { concatBytes, utf8Decode } from '@themisdb/base';
+import { concatBytes, utf8Decode, type ValueObject } from '@themisdb/base';
 import {
   NdjsonReader,
   parseJson,
@@ -25,9 +25,17 @@ export interface RowSink {
   /** Returns the sink for the documents of a full part. */
   documentsOf(version: string): NdjsonSink;
   apply(change: BackedUpChange): void;
-  addRun?(run: BackedUpRun, isLinkable: boolean): Promise<void>;
+  addRun?(run: BackedUpRun, isLinkable: boolean, version: string): Promise<void>;
   /** @param isLast Whether the following lines belong to another collection, so that nothing may stay buffered. */
   flush(isLast: boolean): Promise<void>;
+}
+
+/** Returns a sink that gets each document parsed. */
+export function parsing(add: (document: ValueObject, line: number) => void): NdjsonSink {
+  return {
+    take: () => false,
+    add: (entry) => void ('value' in entry && add(entry.value as ValueObject, entry.line)),
+  };
 }
 
 const lineBytesMax: number = 512 * 1024 * 1024;
@@ -144,7 +152,7 @@ export class PartReader implements NdjsonSink {
     if (runs === undefined || this.#section === undefined)
       throw damaged('a run file does not belong to a collection');
     this.#count += recordsIn(run);
-    await this.#section.sink?.addRun?.(run, runs.isLinkable);
+    await this.#section.sink?.addRun?.(run, runs.isLinkable, this.#head!.version);
   }
 
   #begin(position: number): void {

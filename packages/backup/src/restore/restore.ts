@@ -17,9 +17,10 @@
 // R2. No change after the target time is applied.
 // R3. A restore never changes a collection that it has not created, except that it drops those which it replaces, at the commit point.
 // R4. Rows come back as they were stored. A hidden collection has no rules, so no default or check applies to them.
+// R5. No version that a later erasure has taken is ever written (see erased-rows.ts).
 
 import { assert, hasCode, type ValueObject } from '@themisdb/base';
-import type { OpenDatabase } from '@themisdb/database';
+import type { ListedErasure, OpenDatabase } from '@themisdb/database';
 import {
   policyCommand,
   systemNamespace,
@@ -33,12 +34,14 @@ import {
   type TransactionSchema,
 } from '@themisdb/storage';
 import {
+  erasuresCollection,
   isWholeByDefault,
   shownNameOf,
   hasServerKeys,
   type EncryptionSpec,
 } from '@themisdb/catalog';
 import type { BackedUpIndex } from '../format/format.ts';
+import { findErasedRows, type ErasedRows } from './erased-rows.ts';
 import { PartReader, readHead, type Part, type RowSink } from './part-reader.ts';
 import {
   checkCompleteness,
@@ -56,6 +59,8 @@ import { withNewOids } from './restored-oids.ts';
 export interface RestoreOptions {
   /** The last version to restore. */
   readonly upTo?: string | undefined;
+  /** The people to leave out. */
+  readonly erasures?: readonly ListedErasure[] | undefined;
   /** Default: the whole backup. */
   readonly request?: RestoreRequest | undefined;
   /** Set for a database that is in use. Otherwise, users and encrypted attributes are copied as they are. */
@@ -136,14 +141,16 @@ class Restore {
       ),
     );
     const selected = all.filter(
-      ({ namespace }) => online === undefined || namespace !== systemNamespace,
+      ({ namespace, spec }) =>
+        namespace !== systemNamespace || (online === undefined && spec.name !== erasuresCollection),
     );
     const users = new UsersSink();
     for (const { id, namespace, spec } of online === undefined ? [] : all)
       if (namespace === systemNamespace && spec.name === 'access') this.#sinks.set(id, users);
     await this.#placeNamespaces();
     let ids = selected.length === 0 ? [] : await this.#publishedIds();
-    if (ids === undefined) ids = await this.#createCollections(selected);
+    if (ids === undefined)
+      ids = await this.#createCollections(selected, await this.#findErased(selected));
     else await this.#readParts();
     if (this.#replaced !== undefined)
       await dropOtherNamed(this.#database.store, this.#replaced, this.#timeline.named);
@@ -203,8 +210,19 @@ class Restore {
     return found.some(({ state }) => state !== 'hidden') ? ids : undefined;
   }
 
+  #findErased(selected: readonly Selected[]): Promise<Map<number, ErasedRows>> {
+    const namespaces = new Set(selected.map(({ history }) => history.last.namespace));
+    const erasures = (this.#options.erasures ?? []).filter(
+      ({ namespace, version }) => namespaces.has(namespace) && version > this.#timeline.start,
+    );
+    return findErasedRows(this.#timeline, erasures, (sinks) => this.#readParts(sinks));
+  }
+
   /** Performs steps 2 to 5. */
-  #createCollections(selected: readonly Selected[]): Promise<number[]> {
+  #createCollections(
+    selected: readonly Selected[],
+    erased: ReadonlyMap<number, ErasedRows>,
+  ): Promise<number[]> {
     const { store } = this.#database;
     const { signal, online } = this.#options;
     const replaced = this.#replaced;
@@ -235,6 +253,7 @@ class Restore {
           each.history,
           targets[n]!,
           indexesOf(each, 'maintained'),
+          erased.get(each.id),
         );
         this.#sinks.set(each.id, sink);
         return sink;
@@ -292,7 +311,7 @@ class Restore {
     );
   }
 
-  async #readParts(): Promise<void> {
+  async #readParts(sinks: ReadonlyMap<number, RowSink> = this.#sinks): Promise<void> {
     const { signal, onProgress } = this.#options;
     let count = 0;
     const onRead = (more: number): void => {
@@ -300,7 +319,7 @@ class Restore {
       onProgress?.(count);
       signal?.throwIfAborted();
     };
-    const deps = { timeline: this.#timeline, sinks: this.#sinks, onRead };
+    const deps = { timeline: this.#timeline, sinks, onRead };
     for (const part of this.#parts) await new PartReader(deps).read(part);
   }
 

@@ -16,7 +16,8 @@ import {
   type BackedUpIndex,
   type BackedUpPoints,
 } from '../format/format.ts';
-import type { RowSink } from './part-reader.ts';
+import type { ErasedRows } from './erased-rows.ts';
+import { parsing, type RowSink } from './part-reader.ts';
 import type { CollectionHistory } from './timeline.ts';
 import type { BackedUpRun } from '../format/run-frames.ts';
 
@@ -40,6 +41,7 @@ export class CollectionSink implements RowSink {
   readonly #hasObjects: boolean;
   /** By their ids in the backup. */
   readonly #indexes: ReadonlyMap<number, IndexInfo>;
+  readonly #erased: ErasedRows | undefined;
   #importer: Importer | undefined;
   #load: { readonly transaction: Transaction; readonly loader: Loader } | undefined;
   #writes: Write[] = [];
@@ -50,6 +52,7 @@ export class CollectionSink implements RowSink {
     history: CollectionHistory,
     target: CollectionInfo,
     indexes: readonly BackedUpIndex[],
+    erased?: ErasedRows,
   ) {
     const {
       namespace,
@@ -58,6 +61,7 @@ export class CollectionSink implements RowSink {
     this.#database = database;
     this.#history = history;
     this.#target = target;
+    this.#erased = erased;
     this.#indexes = new Map(indexes.map(({ id }, n) => [id, target.indexes[n]!]));
     this.#hasObjects =
       target.columns?.some(({ type }) => /^(json|array|object)$/.test(type)) === true;
@@ -82,23 +86,34 @@ export class CollectionSink implements RowSink {
       errorsMax: 1,
       isStored: true,
     }));
-    if (this.#history.hasLastLayoutAt(version) && !hasServerKeys(this.#target) && !this.#hasObjects)
+    if (this.#history.hasLastLayoutAt(version) && !this.#mustDecode && !this.#hasObjects)
       return importer;
-    return parsing((document, line) =>
-      importer.add({ line, value: this.#converted(document, version) }),
-    );
+    return parsing((document, line) => {
+      const value = this.#converted(document, version);
+      if (value !== undefined) importer.add({ line, value });
+    });
+  }
+
+  get #mustDecode(): boolean {
+    return hasServerKeys(this.#target) || this.#erased !== undefined;
   }
 
   apply(change: BackedUpChange): void {
     const { version } = change;
     if ('put' in change) this.#put(change.put, version);
+    else if ('remove' in change && change.isUuid === true)
+      this.#writes.push({ uuid: change.remove as Uuid });
     else if ('remove' in change)
       this.#writes.push({ uuid: uuidOfKey(this.#target, change.remove) });
     else this.#putPoints(change.points, version);
   }
 
   /** Links a file if its keys are valid in the target. Otherwise the loader gives the records new keys and index entries. */
-  async addRun({ indexId, isPlaced, file }: BackedUpRun, isLinkable: boolean): Promise<void> {
+  async addRun(
+    { indexId, isPlaced, file }: BackedUpRun,
+    isLinkable: boolean,
+    version: string,
+  ): Promise<void> {
     const target = this.#target;
     const { namespace, isColocated = false } = this.#history.last;
     const keepsKeys =
@@ -106,13 +121,13 @@ export class CollectionSink implements RowSink {
     if (
       !isLinkable ||
       !keepsKeys ||
-      hasServerKeys(target) ||
+      this.#mustDecode ||
       this.#history.first.count < linkedRowsMin
     ) {
       if (indexId === 0)
         await this.#loader.addRecords(
           file,
-          hasServerKeys(target) ? (stored) => this.#decrypted(stored) : undefined,
+          this.#mustDecode ? (stored) => this.#restored(stored, version) : undefined,
         );
       return;
     }
@@ -154,19 +169,25 @@ export class CollectionSink implements RowSink {
   }
 
   #put(document: ValueObject, version: string): void {
+    const converted = this.#converted(document, version);
     this.#writes.push({
       uuid: uuidOfKey(this.#target, document['_key'] as string),
-      document: this.#converted(document, version),
+      ...(converted && { document: converted }),
     });
   }
 
-  /** If the target has keys of its own, it encrypts the attributes again. */
-  #converted(stored: ValueObject, version: string): ValueObject {
+  #converted(stored: ValueObject, version: string): ValueObject | undefined {
     const document = this.#history.upgraded(
       this.#hasObjects ? (withDigits(stored, 'hidden') as ValueObject) : stored,
       version,
     );
-    return hasServerKeys(this.#target) ? this.#decrypted(document) : document;
+    return this.#restored(document, version);
+  }
+
+  /** Returns undefined for an erased version. If the target has keys of its own, it encrypts the attributes again. */
+  #restored(stored: ValueObject, version: string): ValueObject | undefined {
+    const document = this.#erased ? this.#erased.remainderOf(stored, version) : stored;
+    return document && hasServerKeys(this.#target) ? this.#decrypted(document) : document;
   }
 
   #decrypted(stored: ValueObject): ValueObject {
@@ -178,6 +199,7 @@ export class CollectionSink implements RowSink {
   }
 
   #putPoints({ tags, times, values }: BackedUpPoints, version: string): void {
+    if (this.#erased?.keepsSeries(tags, version) === false) return;
     const countBefore = (ms: number): number => times.findLastIndex((time) => time < ms) + 1;
     const gone = countBefore(this.#history.expiredBefore(version));
     const from = Math.max(
@@ -270,11 +292,4 @@ export class UsersSink implements RowSink {
   #put({ _key, ...document }: ValueObject): void {
     this.documents.set(_key as string, document);
   }
-}
-
-function parsing(add: (document: ValueObject, line: number) => void): NdjsonSink {
-  return {
-    take: () => false,
-    add: (entry) => void ('value' in entry && add(entry.value as ValueObject, entry.line)),
-  };
 }

@@ -81,6 +81,8 @@ export class Timeline {
   /** In a partial chain: the omitted shards, and the collections that may have rows there. */
   omittedShards: readonly number[] = [];
   readonly incomplete: Set<number> = new Set();
+  /** The version of the full backup. */
+  start = '';
   readonly #histories = new Map<number, CollectionHistory>();
   readonly #upTo: string | undefined;
 
@@ -99,6 +101,7 @@ export class Timeline {
 
   /** Adds the header of the next part. */
   add(head: BackupHead): void {
+    this.start ||= head.version;
     this.omittedShards = head.omitted?.shards ?? [];
     for (const id of head.omitted?.collections ?? []) this.incomplete.add(id);
     for (const { version, dropped, ...changed } of head.schemaChanges ?? [])

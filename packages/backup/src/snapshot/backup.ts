@@ -42,6 +42,7 @@ import {
 } from '@themisdb/base';
 import {
   shownNameOf,
+  erasuresCollection,
   isTemporary,
   type CollectionInfo,
   partialMarker,
@@ -423,7 +424,7 @@ function catalogOf({ catalog }: Transaction): CatalogView {
 /** A promoted cluster keeps the address of its old primary in this system collection, until that is read-only. */
 export const fencingCollection = 'fencing';
 
-/** The role of a cluster, its slots, its notifications, the key of its tokens and its credentials for other servers do not pass to a copy. */
+/** The role of a cluster, its slots, its notifications, its keys for signatures, its receipts and its credentials for other servers do not pass to a copy. */
 function isBackedUp(namespace: string, name: string): boolean {
   return namespace === systemNamespace
     ? ![
@@ -434,20 +435,26 @@ function isBackedUp(namespace: string, name: string): boolean {
         'notifications',
         'logical_messages',
         'signing_key',
+        'erasure_key',
+        'erasure_receipts',
+        'standby_positions',
       ].includes(name)
     : !isTemporary(name);
 }
 
 const needs = ({ namespace, name }: CollectionInfo): boolean => isBackedUp(namespace, name);
 
-/** Whether a standby copies a collection. Of the system's, it needs only the users. */
+/** Whether a standby copies a collection. Of the system's, it needs only the users and the erasures. */
 export function isFollowed({
   namespace,
   name,
   state,
 }: Pick<CollectionInfo, 'namespace' | 'name' | 'state'>): boolean {
   return (
-    state !== 'hidden' && (namespace === systemNamespace ? name === 'access' : !isTemporary(name))
+    state !== 'hidden' &&
+    (namespace === systemNamespace
+      ? name === 'access' || name === erasuresCollection
+      : !isTemporary(name))
   );
 }
 
@@ -737,8 +744,15 @@ function schemaChangeOf(
   return [{ version: formatTimestamp(timestamp), dropped, collections, ...named }];
 }
 
-function mustBeComplete({ operation, key, document, namespace, collection }: Change): void {
-  if ((operation === 'remove' ? key : document) !== undefined) return;
+function mustBeComplete({
+  operation,
+  key,
+  document,
+  namespace,
+  collection,
+  isErased,
+}: Change): void {
+  if (isErased === true || (operation === 'remove' ? key : document) !== undefined) return;
   throw themisError('CHANGES_TRIMMED', {
     message: `the changed documents of ${namespace}/${collection} are no longer kept: make a full backup`,
   });
@@ -748,7 +762,10 @@ function changeOf(change: Change, catalog: CatalogView): BackedUpChange {
   mustBeComplete(change);
   const { collectionId, timestamp, operation, key, document, points } = change;
   const [id, version] = [collectionId!, formatTimestamp(timestamp)];
-  if (operation === 'remove') return { id, version, remove: key! };
+  if (operation === 'remove')
+    return key === undefined
+      ? { id, version, remove: change.uuid!, isUuid: true }
+      : { id, version, remove: key };
   if (points !== undefined) return { id, version, points: backedUpPoints(document!, points) };
   // A restore hides the digits again only in columns.
   const isRow = catalog.entry(id)?.info.columns !== undefined;

@@ -178,13 +178,9 @@ export class Round {
       );
     if (marker !== undefined && !leavesGap(this.#head))
       await statement((schema) => schema.dropCollection(marker));
-    const hasUsers = this.#wanted.some(({ namespace }) => namespace === systemNamespace);
+    const hasUsers = this.#wanted.some(({ namespace, spec }) => holdsUsers({ namespace, ...spec }));
     for (const each of catalog.namespaces().flatMap((name) => catalog.collections(name)))
-      if (
-        isFollowed(each) &&
-        !kept.has(each.id) &&
-        (hasUsers || each.namespace !== systemNamespace)
-      )
+      if (isFollowed(each) && !kept.has(each.id) && (hasUsers || !holdsUsers(each)))
         await statement((schema) => schema.dropCollection(each));
     // A name can have passed from one collection to another.
     for (const { id, spec } of changed) {
@@ -305,7 +301,7 @@ export class Round {
             transaction.catalog.byId(follower.id)!,
             new Map(follower.postponed),
           ];
-          if (target.namespace === systemNamespace)
+          if (holdsUsers(target))
             this.#needsFence ||= await hasRevocation(transaction.reader(target), writes);
           if (this.#needsFence && this.#statement === undefined) throw new RevocationAhead();
           await applyWrites(transaction, target, writes, postponed);
@@ -398,6 +394,16 @@ export class Round {
           await schema.createIndex(catalog.find(each.namespace, each.spec.name)!, index);
     });
   }
+}
+
+function holdsUsers({
+  namespace,
+  name,
+}: {
+  readonly namespace: string;
+  readonly name: string;
+}): boolean {
+  return namespace === systemNamespace && name === 'access';
 }
 
 async function hasRevocation(users: TableReader, writes: readonly Write[]): Promise<boolean> {

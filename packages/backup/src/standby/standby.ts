@@ -69,7 +69,8 @@ export interface Primary {
 export interface StandbyDeps {
   readonly database: OpenDatabase;
   readonly stateStore: StateStore;
-  readonly connect: (address: PrimaryAddress, signal: AbortSignal) => Primary;
+  /** @param ownId Lets the primary record the position of this standby. */
+  readonly connect: (address: PrimaryAddress, signal: AbortSignal, ownId?: string) => Primary;
 }
 
 /** The primary holds a request for this long if nothing changes. */
@@ -408,7 +409,9 @@ export class StandbyService implements JobType<number> {
       await database.env.timers.sleep(pollMs, signal);
       return false;
     }
-    const idle = position && (await connect(primary!, signal).poll(primary!.id, position.token));
+    const idle =
+      position &&
+      (await connect(primary!, signal, await this.id()).poll(primary!.id, position.token));
     if (idle === undefined) return false;
     await runTransaction(database.store, {}, (transaction) =>
       advancePosition(transaction, position, { ...idle, rounds: position!.rounds + 1 }),
@@ -425,7 +428,7 @@ export class StandbyService implements JobType<number> {
     const { primary, position, copies: stored = {} } = await this.state();
     const known = startsOver ? [] : Object.keys(stored).map(Number);
     const { token: after, partEnd, gap } = (startsOver ? undefined : position) ?? {};
-    const chunks = connect(primary!, signal)
+    const chunks = connect(primary!, signal, await this.id())
       .part({ primary: primary!.id, after, partEnd, gap, known })
       [Symbol.asyncIterator]();
     // The header is read twice.

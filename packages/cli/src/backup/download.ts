@@ -1,6 +1,6 @@
 import { hasCode } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
-import type { BackupRepository, Manifest, Origin } from '@themisdb/server/backups';
+import type { BackupRepository, ListedErasure, Manifest, Origin } from '@themisdb/server/backups';
 import { backupsPath } from './jobs.ts';
 import { Progress } from '../render/progress.ts';
 import { progressSink, type Terminal } from '../terminal.ts';
@@ -37,10 +37,11 @@ export async function downloadBackup(deps: DownloadDeps, isFull: boolean): Promi
 }
 
 async function download(
-  { client, repository, terminal }: DownloadDeps,
+  deps: DownloadDeps,
   origin: Origin,
   previous: Manifest | undefined,
 ): Promise<Manifest> {
+  const { client, repository, terminal } = deps;
   const { partialBackupText, peekHead, scavengeBuffers, tuneGarbageCollector } =
     await import('@themisdb/server/backups');
   tuneGarbageCollector();
@@ -60,5 +61,19 @@ async function download(
   const written = await writer.write(head.kind, lines, { onLines });
   progress.end();
   if (head.omitted) terminal.stderr.write(`warning: ${partialBackupText(head.omitted.shards)}\n`);
-  return writer.commit(head, [written], origin);
+  const manifest = await writer.commit(head, [written], origin);
+  await copyErasures(deps, origin);
+  return manifest;
+}
+
+/** The server does not know this target, so the command keeps its list of erasures. */
+async function copyErasures(
+  { client, repository }: DownloadDeps,
+  { source }: Origin,
+): Promise<void> {
+  const { erasures } = await client.request<{ erasures: ListedErasure[] }>(
+    'GET',
+    `${backupsPath}/erasures`,
+  );
+  await repository.erasuresOf(source).add(erasures);
 }

@@ -222,6 +222,17 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, Comm
         'Show the sizes of collections, indexes and shards, and the free disk space of each node.',
       load: async () => (await import('./sizes.ts')).setupSizes,
     },
+    erase: {
+      usage: 'erase <collection> <key>',
+      description:
+        'Erase a person from all models, the history, the files and later restores, and print a signed receipt.',
+      load: async () => (await import('./erase.ts')).setupErase,
+    },
+    erasures: {
+      usage: 'erasures [id]',
+      description: 'List the erasures of a namespace, or wait for the receipt of one.',
+      load: async () => (await import('./erase.ts')).setupErasures,
+    },
     jobs: {
       usage: 'jobs',
       description:

@@ -134,6 +134,7 @@ async function restoreIntoFolder(
     plan?.parts ?? [readDownload(target, flags)],
     {
       upTo: plan?.upTo,
+      erasures: plan?.erasures,
       shards: flags.shards,
       partial: flags.partial,
       onProgress: (done) => progress.update(done, plan && Math.min(1, done / (plan.count || 1))),

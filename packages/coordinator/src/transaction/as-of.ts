@@ -89,6 +89,19 @@ export async function* scanRecords(
   }
 }
 
+/** See `Store.scanPast`. */
+export async function* scanPast(
+  state: TransactionState,
+  collection: CollectionInfo,
+): AsyncIterableIterator<StoredRecord[]> {
+  const { id } = collection;
+  for (const of of state.catalog.isDropped(id) ? [space.record, space.history] : [space.history])
+    for await (const batch of state.reads.view.scan(rangeOf(state.deps.keys.owned(of, id)), {}))
+      yield batch
+        .filter(({ value }) => !isTombstone(value))
+        .map(({ key, value }) => new CommittedRecord(collection, key, value));
+}
+
 export async function countRecords(
   state: TransactionState,
   collection: CollectionInfo,

@@ -7,6 +7,7 @@ export type Permission =
   | 'public'
   | 'entity:read'
   | 'entity:write'
+  | 'entity:erase'
   | 'encrypted:read'
   | 'query:run'
   | 'query:manage'
@@ -26,6 +27,8 @@ export const permissions: Readonly<Record<Permission, string>> = {
   public: 'Granted to everyone: health checks, logging in, and the API description.',
   'entity:read': 'Read entities of a collection.',
   'entity:write': 'Create, change and remove entities of a collection.',
+  'entity:erase':
+    'Erase a person from a namespace, its history and its restores, and read the receipts.',
   'encrypted:read':
     'See encrypted attributes as plaintext, find them by index, and change entities that contain them.',
   'query:run': 'Run AQL. Its reads and writes also need `entity:read` and `entity:write`.',

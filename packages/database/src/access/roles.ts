@@ -48,6 +48,7 @@ export const roles: Readonly<Record<RoleName, Role>> = {
     permissions: [
       ...owner,
       ...operator,
+      'entity:erase',
       'server:backup',
       'server:replicate',
       'access:manage',

@@ -54,6 +54,7 @@ export async function readChanges(
     includesDefinition: true,
     usesLatestColumns: followsSome,
   });
+  database.noteFeedReader(session.caller);
   const changes = page.changes
     .filter(({ collection }) => !isTemporary(collection))
     .map(externalChange);
@@ -86,7 +87,7 @@ function followsNamespace({ caller: { principal }, namespace, isAllowed }: Sessi
 }
 
 /** The names of the table and of its columns may have passed to others since the change. */
-function externalChange({ columns, ...change }: Change): Change {
+function externalChange({ columns, isErased: _, ...change }: Change): Change {
   const table = { ...change.definition!, columns };
   return hasEncodings(table) ? mapRows(change, (row) => externalRow(table, row)) : change;
 }

@@ -476,7 +476,7 @@ function storedResponseOf(record: IdempotencyRecord): StoredResponse {
   const rev = formatTimestamp(commit);
   if (isRedacted === true) {
     throw themisError('LIMIT_EXCEEDED', {
-      message: `the request was already executed (X-Themis-Commit-Token ${rev}); its response is not stored, because a placement policy may keep its data off the shard of the Idempotency-Key; read the data instead, and give such requests the shardKey of their tenant`,
+      message: `the request was already executed (X-Themis-Commit-Token ${rev}); its response is not stored, because a purge has erased it, or a placement policy may keep its data off the shard of the Idempotency-Key; read the data instead, and give such requests the shardKey of their tenant`,
       details: { limit: 'stored response', token: rev },
     });
   }

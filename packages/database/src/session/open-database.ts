@@ -10,7 +10,7 @@ import { DiskLimits } from '../access/disk-limits.ts';
 import { StatementSlots } from '../access/statement-slots.ts';
 import { takeOverRule } from '../access/may-take-over.ts';
 import { isAllowed, type Authorizer } from '../access/permission.ts';
-import type { Owner } from '../access/principal.ts';
+import { nameOf, type Owner } from '../access/principal.ts';
 import { Privileges } from '../access/privileges.ts';
 import { noRoles, type RoleDirectory } from '../access/role-directory.ts';
 import { cannotFilter, type PolicyRunner } from '../access/row-filter.ts';
@@ -98,6 +98,10 @@ export class OpenDatabase {
   defaultTimeoutMs: (caller: Owner) => number | undefined = () => undefined;
   /** Supplied by a server, which has an audit log. */
   readAudit: ReadAudit | undefined;
+  /** Set by a server, which has the job that completes an erasure. */
+  completesErasures = false;
+  /** The users who have read the change feed of each namespace from this process. */
+  readonly feedReaders: Map<string, Set<string>> = new Map();
   /** Serialises writes to the same entity, which would otherwise conflict. */
   readonly entityLocks: KeyedLock = new KeyedLock();
   readonly #deps: DatabaseDeps;
@@ -143,6 +147,13 @@ export class OpenDatabase {
     });
     this.statementSlots = new StatementSlots(env.timers, (owner) => this.tokenLimitsOf(owner));
     this.idempotency = new Idempotency(store, cipher, this.isAllowed);
+  }
+
+  noteFeedReader({ namespace, principal }: Owner): void {
+    const readers = this.feedReaders.get(namespace);
+    if (readers !== undefined) readers.add(nameOf(principal));
+    else if (this.store.catalog().namespaces().includes(namespace))
+      this.feedReaders.set(namespace, new Set([nameOf(principal)]));
   }
 
   isBrowser(caller: Owner): boolean {

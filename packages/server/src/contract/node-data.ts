@@ -66,10 +66,8 @@ export interface NodeData extends DatabaseDeps {
   readonly stats: { engine(): KvStats; wal(): WalStats; isCompactionPending(): Promise<boolean> };
 }
 
-/** Asks a node to purge what a namespace has dropped or rewritten until a time. */
-export interface PurgeOrder {
-  /** The id of the job that waits for it. */
-  readonly job: number;
-  readonly namespace: string;
-  readonly untilMs: number;
-}
+/** Asks a node to purge what a namespace has dropped or rewritten until a time, or what some erasures have removed. */
+export type PurgeOrder = { readonly id: string } & (
+  | { readonly kind: 'dropped'; readonly namespace: string; readonly untilMs: number }
+  | { readonly kind: 'history' | 'files'; readonly erasures: readonly string[] }
+);

@@ -104,6 +104,8 @@ import { openMirrorData } from './processes/open-mirror.ts';
 import { OwnerIds, type SharedIds } from './processes/shared-ids.ts';
 import type { OwnerServices } from './processes/owner-services.ts';
 import { OwnRevocation } from './own-revocation.ts';
+import { ErasureJobs } from './erasure-jobs.ts';
+import { NodePurges } from './node-purges.ts';
 import { PlaintextPurges } from './plaintext-purges.ts';
 import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
@@ -1023,8 +1025,10 @@ function makeServices(
   const live = embedded?.live ?? new LiveQueries(database, limits);
   watchLiveQueries(metrics.registry, live);
   access.onChange((_, hasChanged) => live.invalidate(({ principal }) => hasChanged(principal)));
-  const purges = new PlaintextPurges(() => services);
-  jobs.register(purges);
+  const erasures = new ErasureJobs(() => services);
+  jobs.register(new PlaintextPurges(() => services), ...erasures.types);
+  jobs.onTick(() => erasures.watch());
+  database.completesErasures = true;
   const sqlConnections = embedded?.sqlConnections ?? new Map();
   let document: string | undefined;
   const services: NodeServices = {
@@ -1063,7 +1067,7 @@ function makeServices(
     graphql: new LazyGraphql(metrics.registry),
     liveStreams: new Map(),
     keyChanges,
-    purges,
+    purges: new NodePurges(() => services),
     replication: new Replication(sql, jobs, stateStore, metrics),
     jobs,
     backups,

@@ -1,6 +1,5 @@
 // Once existing values have been encrypted, a job has every node purge their plaintext from its files, and names the backups that
-// still hold it. The catalog asks for that until the job has ended. A node remembers nothing, and repeats its part after a restart.
-import { BugBoundary } from '@themisdb/base';
+// still hold it. The catalog asks for that until the job has ended.
 import type {
   JobAttempt,
   JobOutcome,
@@ -8,12 +7,11 @@ import type {
   JobType,
   PlaintextPurge,
 } from '@themisdb/database';
-import type { PurgeOrder } from '../contract/node-data.ts';
-import { fromAllNodes } from '../requests/node-reports.ts';
 import type { Services } from '../requests/services.ts';
-import { purgeDropped } from './storage/purge.ts';
+import { purgeAllNodes } from './node-purges.ts';
 
-const pollMs = 1000;
+/** The clocks of the nodes can differ by this much. */
+const marginMs = 1000;
 
 interface Result {
   /** The chains that began before the encryption. */
@@ -24,7 +22,6 @@ export class PlaintextPurges implements JobType<PlaintextPurge> {
   readonly name = 'purge';
   readonly whyUncancellable = 'the files would keep the plaintext of encrypted values';
   readonly #services: () => Services;
-  #own: { readonly job: number; isDone: boolean } | undefined;
 
   constructor(services: () => Services) {
     this.#services = services;
@@ -46,44 +43,21 @@ export class PlaintextPurges implements JobType<PlaintextPurge> {
     return this.#services().keyChanges.pendingPurges();
   }
 
-  async resume({ job, signal, report }: JobAttempt<PlaintextPurge>): Promise<JobOutcome> {
+  async resume(attempt: JobAttempt<PlaintextPurge>): Promise<JobOutcome> {
+    const { job, signal } = attempt;
     const services = this.#services();
-    const { env, cluster, backups, keyChanges } = services;
+    const { backups, keyChanges } = services;
     const purge = {
-      job: job.id,
+      id: String(job.id),
+      kind: 'dropped' as const,
       namespace: job.request.namespace,
-      untilMs: job.created_ms + pollMs,
+      untilMs: job.created_ms + marginMs,
     };
     // An incremental backup reads the last changes from the rows that are about to go.
     await backups.flush(signal);
-    for (;;) {
-      const { found } = await fromAllNodes(services, 'purge', () => ({ purge }));
-      const { memberIds } = cluster.nodes;
-      const waiting = memberIds.filter(
-        (id) => !found.some((each) => each.id === id && each.isDone),
-      );
-      if (waiting.length === 0) break;
-      const [done, total] = [memberIds.length - waiting.length, memberIds.length];
-      report({ phase: 'purging', done, total, problem: `waiting for node ${waiting.join(', ')}` });
-      await env.timers.sleep(pollMs, signal);
-    }
+    await purgeAllNodes(services, purge, attempt);
     const result: Result = { backups: await backups.chainsBefore(job.created_ms, signal) };
     await keyChanges.endPurge(job.request);
     return { result };
-  }
-
-  /** Starts this node's part of a job, unless it has. Returns whether that part is done. */
-  advance(order: PurgeOrder): boolean {
-    if (this.#own?.job === order.job) return this.#own.isDone;
-    const { data, stopping } = this.#services();
-    const own = (this.#own = { job: order.job, isDone: false as boolean });
-    const purging = purgeDropped(data, order, stopping).then(
-      () => (own.isDone = true),
-      (error: unknown) => {
-        if (!stopping.aborted) throw error;
-      },
-    );
-    new BugBoundary(data.env, () => (this.#own = undefined)).adopt(purging);
-    return false;
   }
 }

@@ -65,13 +65,28 @@ const request = z.object({
     'usage',
     'lendSnapshot',
     'purge',
+    'afterErasure',
     'auditSearch',
     'namespaceBytes',
     'namespaceConnections',
     'namespaceDemand',
     'namespaceUsage',
   ]),
-  purge: z.object({ job: z.int(), namespace: z.string(), untilMs: z.number() }).optional(),
+  purge: z
+    .union([
+      z.object({
+        id: z.string(),
+        kind: z.literal('dropped'),
+        namespace: z.string(),
+        untilMs: z.number(),
+      }),
+      z.object({
+        id: z.string(),
+        kind: z.enum(['history', 'files']),
+        erasures: z.array(z.string()),
+      }),
+    ])
+    .optional(),
   query: z.string().optional(),
   snapshot: z.object({ name: z.string(), borrower: z.int() }).optional(),
   period: z.object({ lastMs: z.int(), stepMs: z.int() }).default({ lastMs: 0, stepMs: sampleMs }),
@@ -153,7 +168,9 @@ interface Reports {
   readonly processMetrics: string;
   readonly usage: Pick<NodeSize, 'memory_bytes' | 'cpu'>;
   readonly lendSnapshot: readonly LentSnapshot[];
-  readonly purge: { readonly id: number; readonly isDone: boolean };
+  readonly purge: { readonly id: number; readonly isDone: boolean; readonly shards: number[] };
+  /** The readers of the change feed. */
+  readonly afterErasure: readonly (readonly [namespace: string, user: string])[];
   readonly auditSearch: FoundEntries;
   readonly namespaceBytes: readonly ShardUsage[];
   readonly namespaceConnections: number;
@@ -238,10 +255,18 @@ const reports: {
   processMetrics: async ({ metrics }) =>
     (await metrics.registry.text()) + (await metrics.ofNamespaces.text()),
   lendSnapshot: (services, { snapshot }) => lendSnapshot(services, snapshot!),
-  purge: ({ purges, cluster }, { purge }) => ({
+  purge: ({ purges, cluster, data }, { purge }) => ({
     id: cluster.nodes.nodeId,
     isDone: purges.advance(purge!),
+    shards: [...data.shards].flatMap(([shard, each]) => (each.status().isMember ? shard : [])),
   }),
+  afterErasure({ database: { queries, feedReaders } }) {
+    // The planner's samples are rows.
+    queries.forgetStatistics();
+    return [...feedReaders].flatMap(([namespace, users]) =>
+      Array.from(users, (user) => [namespace, user] as const),
+    );
+  },
   auditSearch: (services, { search }) => searchAuditLog(services, search!),
   namespaceBytes: ({ tenants }) => tenants.disk.report(),
   namespaceConnections: ({ sqlConnections }, { namespace }) =>
@@ -331,6 +356,7 @@ const ofEachProcess: ReadonlySet<keyof Reports> = new Set([
   'diagnostics',
   'namespaceConnections',
   'namespaceUsage',
+  'afterErasure',
 ] as const);
 
 /** Asks all nodes, including this one, for a report. Nodes that are down, fail or take too long are listed. */

@@ -2,7 +2,12 @@
 import { StandbyService, type StandbyDeps } from '@themisdb/backup';
 import { Cancellation, hasCode, isThemisError } from '@themisdb/base';
 import { partialStandbyWarning } from '@themisdb/catalog';
-import type { JobRegistry, OpenDatabase, StateStore } from '@themisdb/database';
+import {
+  changeErasureRecord,
+  type JobRegistry,
+  type OpenDatabase,
+  type StateStore,
+} from '@themisdb/database';
 import {
   errorFromProblem,
   themisError,
@@ -11,11 +16,14 @@ import {
   type ReplicationBody,
 } from '@themisdb/protocol';
 import { listFollowers, subscriptionJobs, type SqlEngine } from '@themisdb/sql-session';
+import { msOfTimestamp, tryTimestamp } from '@themisdb/storage';
 import { z } from 'zod';
 import type { ServerMetrics } from '../telemetry/metrics.ts';
 
 const sampleMs = 5000;
 const silentMsMax = 60_000;
+const standbyAgent = 'themisdb-standby/';
+const positionEveryMs = 1000;
 
 export const primaryResponse: z.ZodType<{
   id: string;
@@ -34,6 +42,8 @@ export class Replication {
   readonly #jobs: JobRegistry;
   /** Only the leader of shard 1 takes samples. */
   #sample = { followers: [] as readonly FollowerBody[], atMs: -Infinity };
+  /** By standby: the monotonic time at which its position was last noted. */
+  readonly #notedMs = new Map<string, number>();
 
   constructor(
     sql: SqlEngine,
@@ -63,6 +73,31 @@ export class Replication {
       'Standbys and subscriptions that are stuck, and replication slots that are lost.',
       () => sampled().filter(({ state }) => state === 'stuck' || state === 'lost').length,
     );
+  }
+
+  /**
+   * Records how far a standby has come, in the background, so that the receipt of an erasure can name it. That is done at its
+   * first request, and while an erasure runs.
+   */
+  noteStandby(userAgent: string | undefined, user: string, after: string | undefined): void {
+    const id = userAgent?.startsWith(standbyAgent) ? userAgent.slice(standbyAgent.length) : '';
+    const name = /^[\da-f]{1,64}$/.test(id) ? id : user;
+    const [lastMs, nowMs] = [this.#notedMs.get(name), this.#database.env.clock.monotonicMs()];
+    if (nowMs < (lastMs ?? -Infinity) + positionEveryMs) return;
+    this.#notedMs.set(name, nowMs);
+    const timeMs = msOfTimestamp(tryTimestamp(after?.slice(0, 16) ?? '') ?? 0n);
+    const record = async (): Promise<void> => {
+      const isErasing = (await this.#jobs.list()).some(
+        ({ type, state }) => type.startsWith('erasure') && state === 'running',
+      );
+      if (lastMs === undefined || isErasing)
+        await changeErasureRecord(this.#database, ['standby_positions', name], () => timeMs);
+    };
+    record().catch((error: unknown) => {
+      if (lastMs === undefined) this.#notedMs.delete(name);
+      if (!isThemisError(error))
+        this.#jobs.report('the position of a standby was not stored', error);
+    });
   }
 
   async describe(): Promise<ReplicationBody> {
@@ -101,8 +136,9 @@ export class Replication {
   }
 }
 
-const connectToPrimary: StandbyDeps['connect'] = ({ urls, token }, signal) => {
+const connectToPrimary: StandbyDeps['connect'] = ({ urls, token }, signal, ownId) => {
   const headers = {
+    ...(ownId !== undefined && { 'user-agent': standbyAgent + ownId }),
     'content-type': 'application/json',
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
   };

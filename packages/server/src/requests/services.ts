@@ -90,7 +90,7 @@ export interface Services extends BugHandlers {
   /** Undefined on a server without certificates, which does not require signed requests. */
   readonly signedRequests: SignedRequests | undefined;
   readonly keyChanges: KeyManager;
-  /** See `PlaintextPurges`. */
+  /** See `NodePurges`. */
   readonly purges: { advance(order: PurgeOrder): boolean };
   readonly replication: Replication;
   readonly jobs: JobRegistry;

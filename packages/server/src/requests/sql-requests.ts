@@ -27,6 +27,8 @@ import { monitorOf } from './monitoring.ts';
 /** Writes one audit entry for each object that a commit of the request drops or empties, and for each change of access. */
 export function auditErasures(request: ClientRequest): NonNullable<SqlSessionOptions['audited']> {
   return (events, commit) => {
+    if (events[0]?.operation === 'erase')
+      return audited(request, 'PERSON_ERASED', [{ ...events[0] }], commit);
     const record = (isAccess: boolean, work: () => Promise<unknown>): Promise<unknown> => {
       const details = events
         .filter(({ operation }) => (operation === 'access') === isAccess)

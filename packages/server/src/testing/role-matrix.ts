@@ -11,7 +11,14 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   monitor: ['server:observe'],
   operator: ['server:observe'],
   replicator: [],
-  admin: [...viewer, 'server:observe', 'entity:write', 'collection:manage', 'query:manage'],
+  admin: [
+    ...viewer,
+    'server:observe',
+    'entity:write',
+    'collection:manage',
+    'query:manage',
+    'entity:erase',
+  ],
 };
 
 export const builtInRoles: readonly string[] = Object.keys(allowed);

@@ -369,6 +369,7 @@ export class Triggers implements StatementTriggers {
 
   *#applies(session: CodeSession, { trigger, write, old, new: row }: Firing): Task<boolean> {
     const { enabled, condition } = trigger;
+    if (this.#transaction.constraints.modes.skipsTriggers === true) return false;
     if (enabled !== 'A' && (enabled === 'R') !== session.block.skipsForeignKeys) return false;
     if (condition === undefined) return true;
     const { type } = rowsOf(write.collection);

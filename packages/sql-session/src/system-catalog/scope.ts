@@ -18,7 +18,9 @@ export interface AuditedChange {
   readonly namespace: string;
   /** Undefined for a whole database. */
   readonly collection?: string;
-  readonly operation: 'drop' | 'truncate' | 'access';
+  readonly operation: 'drop' | 'truncate' | 'access' | 'erase';
+  /** The id of an erasure. */
+  readonly erasure?: string;
   /** For a change of roles, privileges or policies: its text without literals. */
   readonly statement?: string;
 }

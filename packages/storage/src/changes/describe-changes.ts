@@ -113,7 +113,7 @@ export function findChange(
     uuid,
     urn,
     previousVersion,
-    ...(detail && !lacksKey && decodeRemovedKey(detail)),
+    ...(detail && !lacksKey && (detail.length > 0 ? decodeRemovedKey(detail) : { isErased: true })),
   };
   const hasDocument = operation !== 'remove' && request.omitsDocuments !== true;
   return {
@@ -174,8 +174,7 @@ export async function changesPage(
     const earlier = await readVersions(source, part, 'previous');
     const keyless = part.filter(
       (each, i) =>
-        each.lacksKey === true ||
-        ((each.document ?? each.block) !== undefined && records[i] === undefined),
+        each.lacksKey === true || ((each.document ?? each.block) !== undefined && !records[i]),
     );
     const others = await readAnyVersions(source, keyless);
     for (const [i, each] of part.entries()) {
@@ -194,9 +193,11 @@ export async function changesPage(
       }
       const record = block === undefined ? records[i] : keyed;
       const points = block?.length ? decodeBlock(block) : undefined;
+      const isGone = records[i] === null || (block?.length === 0 && keyed === undefined);
       bytes += 2 * (points?.times.byteLength ?? 0);
       changes.push({
         ...change,
+        ...(isGone && { operation: 'remove', isErased: true }),
         ...(keyed && keyOfRecord(collection, keyed)),
         ...(record && { document: record.document() }),
         ...(points && { points }),
@@ -208,12 +209,12 @@ export async function changesPage(
   return { changes, ...end };
 }
 
-/** Reads the document version that each change wrote or replaced, from the current records or from history. */
+/** Reads the document version that each change wrote or replaced, from the current records or from history. An erased one is null. */
 async function readVersions(
   { reader, keys }: DocumentSource,
   found: readonly FoundChange[],
   side: 'document' | 'previous',
-): Promise<(CommittedRecord | undefined)[]> {
+): Promise<(CommittedRecord | null | undefined)[]> {
   const wanted = found.flatMap(({ change, collection, [side]: version }, i) => {
     if (version === undefined) return [];
     const uuid = change.uuid!;
@@ -221,9 +222,9 @@ async function readVersions(
     return [{ i, collection, key, version }];
   });
   if (wanted.length === 0) return [];
-  const records: (CommittedRecord | undefined)[] = [];
+  const records: (CommittedRecord | null | undefined)[] = [];
   const put = ({ i, collection, key }: (typeof wanted)[number], value: Uint8Array): void => {
-    records[i] = new CommittedRecord(collection, key, value);
+    records[i] = isTombstone(value) ? null : new CommittedRecord(collection, key, value);
   };
   const current = await reader.get(wanted.map(({ key }) => key));
   const superseded = wanted.filter((each, at) => {
@@ -236,7 +237,7 @@ async function readVersions(
   const old = await reader.get(superseded.map(({ key, version }) => keys.history(key, version)));
   superseded.forEach((each, at) => {
     const value = old[at];
-    if (value !== undefined && !isTombstone(value)) put(each, value);
+    if (value !== undefined) put(each, value);
   });
   return records;
 }

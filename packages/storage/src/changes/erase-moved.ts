@@ -2,9 +2,11 @@
 // time series has the points, and an event has the row. For data residency, the leader replaces these by `erasedDetail`, through log
 // commands. Readers then take the key from the history, which has moved with the range. Erased points and events are gone, so they are
 // first left to backups and standbys for some minutes. The work is idempotent, and is simply repeated after a crash.
-import { TimeSlice } from '@themisdb/base';
+import { emptyBytes, TimeSlice } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { ringTokenOf, tokenOf, type TokenRange } from '@themisdb/sharding';
+import type { Eraser } from '../contract/eraser.ts';
+import type { Timestamp } from '../contract/transaction.ts';
 import {
   decodeChanges,
   encodeChanges,
@@ -14,7 +16,7 @@ import {
 } from '../format/change-codec.ts';
 import { CommandWriter } from '../format/command.ts';
 import { rangeOf, space, spaceOf } from '../format/keys.ts';
-import { encodePage } from '../format/loaded-changes.ts';
+import { encodePage, versionOfPageKey } from '../format/loaded-changes.ts';
 import { hasToken } from '../format/owned-ranges.ts';
 import { msOfTimestamp } from '../format/timestamp.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';
@@ -42,7 +44,11 @@ export async function eraseMovedChanges(
       !hasToken(owned, token) && ranges.some(({ start, end }) => start <= token && token < end)
     );
   };
-  return await eraseChanges(context, isRemnant, isLeading);
+  return await eraseChanges(
+    context,
+    (each) => (isRemnant(each) ? erasedDetail : undefined),
+    isLeading,
+  );
 }
 
 /** Erases the rows that the change log quotes from dropped collections. The result is that of `eraseMovedChanges`. */
@@ -52,16 +58,59 @@ export function eraseEvents(
   isLeading: boolean,
 ): Promise<number | undefined> {
   const ids = new Set(collectionIds);
-  const isRemnant = ({ operation, collectionId }: ChangeRecord): boolean =>
-    operation === 'event' && ids.has(collectionId);
-  return eraseChanges(context, isRemnant, isLeading);
+  const replace: Replace = ({ operation, collectionId }) =>
+    operation === 'event' && ids.has(collectionId) ? erasedDetail : undefined;
+  return eraseChanges(context, replace, isLeading);
 }
 
-/** @param isRemnant Is asked only about records that quote an entity. */
+/**
+ * Erases the keys and the points that the change log quotes from a person, at once. Points become the removal of their series, so
+ * that backups can continue. The result is that of `eraseMovedChanges`.
+ */
+export function eraseQuotedKeys(
+  context: ShardState,
+  eraser: Eraser,
+  isLeading: boolean,
+): Promise<number | undefined> {
+  const replace: Replace = (record, version) =>
+    record.operation !== 'event' && verdictOn(context, eraser, record, version) === 'erased'
+      ? emptyBytes
+      : undefined;
+  return eraseChanges(context, replace, isLeading, 0);
+}
+
+/** Like `eraseQuotedKeys`, for events. A subscriber that still needs one cannot continue. */
+export function eraseQuotedRows(
+  context: ShardState,
+  eraser: Eraser,
+  isLeading: boolean,
+): Promise<number | undefined> {
+  const replace: Replace = (record, version) =>
+    record.operation === 'event'
+      ? verdictOn(context, eraser, record, version) && erasedDetail
+      : undefined;
+  return eraseChanges(context, replace, isLeading, 0);
+}
+
+function verdictOn(
+  { views }: ShardState,
+  eraser: Eraser,
+  { collectionId, uuid }: ChangeRecord,
+  version: Timestamp,
+): ReturnType<Eraser['judgeChange']> {
+  const collection = views.current.catalog.entry(collectionId)?.info;
+  return collection && eraser.judgeChange(collection, uuid!, version);
+}
+
+/** Returns the new detail of a record that quotes an entity, or undefined to keep it. */
+type Replace = (record: ChangeRecord, version: Timestamp) => Uint8Array | undefined;
+
+/** @param graceMs The age up to which points and events are left to their readers. */
 async function eraseChanges(
   context: ShardState,
-  isRemnant: (record: ChangeRecord) => boolean,
+  replace: Replace,
   isLeading: boolean,
+  graceMs: number = pointsKeptMs,
 ): Promise<number | undefined> {
   const { engine, keys, env } = context;
   let waitMs: number | undefined;
@@ -69,20 +118,22 @@ async function eraseChanges(
     const isPage = spaceOf(key) === space.loaded;
     if (isPage && value[0] === 0) return [];
     const { timestamp, version, changes } = decodeChanges(isPage ? value.subarray(1) : value);
-    const remnants = new Set(changes.filter((each) => quotesEntity(each) && isRemnant(each)));
-    if (remnants.size === 0) return [];
-    const keptMs = [...remnants].some(
-      ({ operation }) => operation === 'points' || operation === 'event',
-    )
-      ? msOfTimestamp(version) + pointsKeptMs - env.clock.nowMs()
-      : 0;
+    const writtenAt = isPage ? versionOfPageKey(key) : version;
+    const details = changes.map((each) =>
+      quotesEntity(each) ? replace(each, writtenAt) : undefined,
+    );
+    const remnants = changes.filter((_, i) => details[i] !== undefined);
+    if (remnants.length === 0) return [];
+    const keptMs =
+      graceMs > 0 &&
+      remnants.some(({ operation }) => operation === 'points' || operation === 'event')
+        ? msOfTimestamp(version) + graceMs - env.clock.nowMs()
+        : 0;
     if (keptMs > 0 || !isLeading) {
-      waitMs = Math.min(pointsKeptMs, Math.max(waitMs ?? 0, keptMs));
+      waitMs = Math.min(graceMs, Math.max(waitMs ?? 0, keptMs));
       return [];
     }
-    const rest = changes.map((each) =>
-      remnants.has(each) ? { ...each, detail: erasedDetail } : each,
-    );
+    const rest = changes.map((each, i) => ({ ...each, detail: details[i] ?? each.detail }));
     return [
       { key, value: isPage ? encodePage(rest) : encodeChanges(timestamp, rest, { version }) },
     ];

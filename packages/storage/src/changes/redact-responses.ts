@@ -12,17 +12,16 @@ import { decodeIdempotencyRecord, encodeIdempotencyRecord } from './idempotency-
 export interface Redaction {
   /** Only records up to this time are changed. It must be the same on all replicas. */
   readonly untilMs: number;
+  /** Younger responses are left to the retries that may be under way. Default: half a minute. */
+  readonly keptMs?: number;
   /** Returns the new body of a record, or undefined to keep it. */
   redact(name: string, body: Value): Value | undefined;
 }
 
-/** Younger responses are left to the retries that may be under way. */
-const keptMs = 30_000;
-
 /** Replaces the bodies of idempotency records. The roles and the result are those of `eraseMovedChanges`. */
 export async function redactResponses(
   { engine, keys, pipeline, env }: ShardState,
-  { untilMs, redact }: Redaction,
+  { untilMs, keptMs = 30_000, redact }: Redaction,
   isLeading: boolean,
 ): Promise<number | undefined> {
   // The next checkpoint deletes an expired record. After a long stop, the retention clock is far behind the timestamps.

@@ -13,6 +13,8 @@ export interface ConstraintModes {
   isDeferred(constraint: TableConstraint): boolean;
   /** Whether foreign keys are neither checked nor run their actions. */
   readonly skipsForeignKeys?: boolean;
+  /** Whether no trigger fires. */
+  readonly skipsTriggers?: boolean;
 }
 
 /** The check of a deferrable constraint that a row has violated, or a constraint trigger. It waits for a row until the commit. */

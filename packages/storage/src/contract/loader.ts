@@ -88,9 +88,12 @@ export interface Loader {
   addRun(content: RunContent, file: Uint8Array): Promise<void>;
   /**
    * Adds the records in such a file to a collection that may have another name or placement, and derives their index
-   * entries. Its layout must be able to read them. No rule applies, unless they are decoded for `convert`.
+   * entries. Its layout must be able to read them. No rule applies, unless they are decoded for `convert`, which can also leave one out.
    */
-  addRecords(file: Uint8Array, convert?: (document: ValueObject) => ValueObject): Promise<void>;
+  addRecords(
+    file: Uint8Array,
+    convert?: (document: ValueObject) => ValueObject | undefined,
+  ): Promise<void>;
   /**
    * Checks keys, unique values and foreign keys, and makes the rows part of the transaction. In one with locks, call it
    * within a statement. After a large load, other writers of the table wait until the transaction ends.

@@ -98,6 +98,11 @@ export interface Store {
     readonly outages: ReadonlyMap<number, Error>;
   };
   /**
+   * For such a transaction: reads the versions of a collection that queries no longer see, the newest of each row first. If the
+   * collection has been dropped, the records that it has left precede them.
+   */
+  scanPast(snapshot: Transaction, collection: CollectionInfo): AsyncIterable<StoredRecord[]>;
+  /**
    * For such a transaction: finds an unavailable shard that may have given rows of a collection to an available one after a
    * position of the change feed. Their earlier changes have stayed in its log.
    */
@@ -340,6 +345,8 @@ export interface Change {
   readonly definition?: CollectionInfo | undefined;
   /** Comes with `definition`, and describes the columns of this change's rows. */
   readonly columns?: CollectionInfo['columns'];
+  /** Set on a removal that stands for an erased version, or whose key is erased. */
+  readonly isErased?: boolean;
   /** Only for a backup. */
   readonly collectionId?: number | undefined;
   /** Only for a backup: the points of an `update`, whose document is their series. NaN marks a removed point. */

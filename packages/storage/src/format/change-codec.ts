@@ -16,7 +16,7 @@ export interface ChangeRecord {
   readonly uuid?: Uuid | undefined;
   readonly previousVersion?: Timestamp | undefined;
   /**
-   * For `remove`, the result of `encodeRemovedKey`; for `define`, that of `encodeStep`. For `points`, a block, or no
+   * For `remove`, the result of `encodeRemovedKey`, or no bytes after an erasure; for `define`, that of `encodeStep`. For `points`, a block, or no
    * bytes if the series was emptied.
    */
   readonly detail?: Uint8Array | undefined;

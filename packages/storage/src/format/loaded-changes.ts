@@ -7,7 +7,7 @@ import type { StagedShare } from '../contract/staging.ts';
 import { decodeChanges, encodeChanges, type ChangeRecord } from './change-codec.ts';
 import { getU53, getU64, setU53, setU64 } from './codec/integers.ts';
 import { encodeCount } from './counters.ts';
-import { rangeOf, type KeySpace } from './keys.ts';
+import { rangeOf, regionBytesOf, type KeySpace } from './keys.ts';
 
 export const pageChangesMax = 256;
 
@@ -57,6 +57,11 @@ export function regionOfLoad(
 /** The inverse of `regionOfLoad`. */
 export function versionOfPages(region: Uint8Array): bigint {
   return getU64(region, region.length - 16);
+}
+
+/** Returns the version of the load to which a page belongs. */
+export function versionOfPageKey(key: Uint8Array): bigint {
+  return versionOfPages(key.subarray(0, regionBytesOf(key)));
 }
 
 /** Yields the changes of a `load` record of one shard, after the first `skip`. */

@@ -24,6 +24,8 @@ export interface CheckpointOptions {
  */
 export class Checkpointer {
   readonly droppedRows: DroppedRows;
+  /** Whether a range move is prepared. */
+  readonly isMoving: () => boolean;
   readonly #context: StoreContext;
   readonly #options: CheckpointOptions;
   readonly #garbage: GarbageCollector;
@@ -48,6 +50,7 @@ export class Checkpointer {
       prepared.closedVersion(views.current.timestamp),
     );
     const isMoving = (): boolean => prepared.all.some(({ changesMetadata }) => changesMetadata);
+    this.isMoving = isMoving;
     this.#idempotency = new ExpiredIdempotencyRecords(context, isMoving);
     this.droppedRows = new DroppedRows(context, isMoving);
     this.#collectors = [

@@ -9,6 +9,7 @@ import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { useResponse } from '../../server/api.ts';
 import { Page } from '../../shell/page.tsx';
+import { Erasures } from './erasures.tsx';
 
 const shownMax = 1000;
 
@@ -80,6 +81,7 @@ export function TenantsPage(): ReactElement {
           );
         }}
       </Loaded>
+      <Erasures />
     </Page>
   );
 }

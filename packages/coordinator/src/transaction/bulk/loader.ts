@@ -232,7 +232,7 @@ export class BulkLoader implements RowLoader {
 
   async addRecords(
     file: Uint8Array,
-    convert?: (document: ValueObject) => ValueObject,
+    convert?: (document: ValueObject) => ValueObject | undefined,
   ): Promise<void> {
     const { bytes, places } = readRun(file);
     const [keyReader, values, key] = [
@@ -243,7 +243,8 @@ export class BulkLoader implements RowLoader {
     for (let at = 0; at < places.length; at += 4) {
       const body = places[at + 2]! + envelopeBytes;
       if (convert !== undefined) {
-        await this.add(convert(decodeBody(this.#collection, bytes, body)), this.#count);
+        const document = convert(decodeBody(this.#collection, bytes, body));
+        if (document !== undefined) await this.add(document, this.#count);
         continue;
       }
       keyReader.read(bytes, body, values, 0, this.#collection.layout);

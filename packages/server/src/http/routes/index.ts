@@ -25,6 +25,7 @@ import { traversalRoutes } from './query/traversal.ts';
 import { graphRoutes } from './data/graphs.ts';
 import { scalingRoutes } from './admin/scaling.ts';
 import { shardRoutes } from './admin/shards.ts';
+import { erasureRoutes } from './data/erasures.ts';
 import { jobRoutes } from './admin/jobs.ts';
 import { healthRoutes } from './admin/health.ts';
 import { hybridRoutes } from './query/hybrid.ts';
@@ -91,6 +92,7 @@ export const routes: readonly Route[] = [
   ...recoverRoutes,
   ...shardRoutes,
   ...sizeRoutes,
+  ...erasureRoutes,
   usageRoute,
   ...diagnosticsRoutes,
   ...logLevelRoutes,

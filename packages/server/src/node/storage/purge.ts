@@ -1,7 +1,14 @@
 import { isThemisError } from '@themisdb/base';
-import { redactResponse } from '@themisdb/database';
-import type { ShardStore } from '@themisdb/storage';
-import type { NodeData } from '../../contract/node-data.ts';
+import {
+  eraserOf,
+  readErasures,
+  redactResponse,
+  tablesWithPast,
+  timeOfErasure,
+  type OpenDatabase,
+} from '@themisdb/database';
+import type { Eraser, Redaction, ShardStore } from '@themisdb/storage';
+import type { NodeData, PurgeOrder } from '../../contract/node-data.ts';
 
 /** The wait before each attempt. Meanwhile, removed replicas are discarded. */
 const delayMs = 3000;
@@ -9,11 +16,12 @@ const delayMs = 3000;
 /** Deletes data from one replica. For the result, see `ShardStore.eraseMoved`. */
 type Erase = (store: ShardStore, shard: number) => Promise<number | undefined>;
 
-/** Tries once to erase data from all replicas of this node, and then from its files. Resolves with whether that has succeeded. */
+/** Tries once to erase data from all replicas of this node, and then by default from its files. Resolves with whether that has succeeded. */
 export async function tryPurge(
   data: NodeData,
   erase: Erase,
   signal: AbortSignal,
+  rewritesFiles: boolean = true,
 ): Promise<boolean> {
   const { env, shards } = data;
   try {
@@ -35,6 +43,7 @@ export async function tryPurge(
       await env.timers.sleep(waitMs, signal);
       return false;
     }
+    if (!rewritesFiles) return true;
     for (const replica of shards.values()) await replica.releaseLog({ timeoutMs: delayMs });
     await data.purgeFiles(signal);
     env.log.write('info', 'purged deleted data from all files');
@@ -53,11 +62,38 @@ export async function purgeDropped(
   { namespace, untilMs }: { readonly namespace: string; readonly untilMs: number },
   signal: AbortSignal,
 ): Promise<void> {
-  const erase: Erase = (store) =>
-    store.eraseDropped(namespace, {
-      untilMs,
-      redact: (name, body) =>
-        name.startsWith(`${namespace}/`) ? redactResponse(name, body) : undefined,
-    });
+  const erase: Erase = (store) => store.eraseDropped(namespace, redactionOf([namespace], untilMs));
   while (!(await tryPurge(data, erase, signal))) signal.throwIfAborted();
+}
+
+/** Removes the rows of some erasures from this node's history, or also from its files. Any stored response of their namespaces may quote them. */
+export async function purgeErased(
+  data: NodeData,
+  database: OpenDatabase,
+  { kind, erasures: ids }: Extract<PurgeOrder, { readonly erasures: unknown }>,
+  signal: AbortSignal,
+): Promise<void> {
+  let known: { readonly eraser: Eraser; readonly redaction: Redaction } | undefined;
+  const load = async (): Promise<NonNullable<typeof known>> => {
+    const erasures = (await readErasures(database)).filter(({ id }) => ids.includes(id));
+    const namespaces = erasures.map(({ namespace }) => namespace);
+    return {
+      eraser: eraserOf(erasures, (name) => tablesWithPast(database.store.catalog(), name)),
+      redaction: { ...redactionOf(namespaces, timeOfErasure(erasures.at(-1)!)), keptMs: delayMs },
+    };
+  };
+  const erase: Erase = async (store) => {
+    known ??= await load();
+    const waitMs = await store.eraseHistory(known.eraser, known.redaction);
+    return waitMs ?? (kind === 'files' ? await store.eraseRemnants(known.eraser) : undefined);
+  };
+  while (!(await tryPurge(data, erase, signal, kind === 'files'))) signal.throwIfAborted();
+}
+
+function redactionOf(namespaces: readonly string[], untilMs: number): Redaction {
+  return {
+    untilMs,
+    redact: (name, body) =>
+      namespaces.includes(name.split('/', 1)[0]!) ? redactResponse(name, body) : undefined,
+  };
 }

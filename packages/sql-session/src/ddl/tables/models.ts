@@ -234,7 +234,7 @@ export async function tryAlterModel(
     await ddl.collections.alter(table.name, { encryption: encryptionOption(given), sql });
     return true;
   }
-  if (table.columns === undefined && names.join() === 'audit') {
+  if (table.columns === undefined && names.every((name) => /^(audit|refers_to)$/.test(name))) {
     const tuning = tuningAfter(table.sql?.tuning, command, 'table');
     await ddl.collections.alter(table.name, { sql: { definition: { ...table.sql, tuning } } });
     return true;

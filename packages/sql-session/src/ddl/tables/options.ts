@@ -1,7 +1,7 @@
 // The options that statements accept. Those of PostgreSQL's storage and planner have no effect, but any other name is
 // refused, because it is probably a misspelling of one that has.
 
-import type { SqlTuning } from '@themisdb/catalog';
+import { tryParseReferences, type SqlTuning } from '@themisdb/catalog';
 import { suggest } from '@themisdb/base';
 import { sqlTree } from '@themisdb/planner';
 import { sqlError, tryParseBoolean, unsupported, type pg } from '@themisdb/sql';
@@ -17,7 +17,7 @@ export const modelOptions: readonly string[] =
 
 /** A question mark follows the name of each boolean. */
 const accepted = {
-  table: `disjoint? audit?
+  table: `disjoint? audit? refers_to
     fillfactor toast_tuple_target parallel_workers oids? user_catalog_table? vacuum_index_cleanup
     vacuum_truncate? vacuum_max_eager_freeze_failure_rate log_autovacuum_min_duration autovacuum_enabled?
     autovacuum_vacuum_threshold autovacuum_vacuum_max_threshold autovacuum_vacuum_scale_factor
@@ -71,6 +71,10 @@ export function checkedOptions(
       throw sqlError(sqlstate, `unrecognized ${noun} "${name}"`, { hint: hintFor(name, names) });
     if (words.includes(`${name}?`) && tryParseBoolean(value) === undefined)
       throw sqlError(sqlstate, `invalid value for boolean option "${name}": ${value}`);
+    if (name === 'refers_to' && tryParseReferences(value) === undefined)
+      throw sqlError(sqlstate, `invalid value for parameter "${name}": ${value}`, {
+        hint: "List top-level attributes with their tables, as in 'patient -> patients, doctor -> staff'.",
+      });
   }
   return options;
 }

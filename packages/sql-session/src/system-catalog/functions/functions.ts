@@ -45,6 +45,7 @@ import { definePrivilegeFunctions } from './privileges.ts';
 import { namesMatching, systemRows } from '../tables/system-rows.ts';
 import { visibleDatabases } from '../tables/server-rows.ts';
 import { unlessInvalid } from '../names/bound-text.ts';
+import { defineErasureFunctions } from './erasures.ts';
 import { defineTokenFunctions } from './tokens.ts';
 import { defineUuidV7 } from './uuidv7.ts';
 
@@ -53,6 +54,7 @@ export const sessionFunctions: readonly RoutineDefinition[] = definitions;
 defineCatalogFunctions();
 defineReplicationFunctions();
 definePrivilegeFunctions();
+defineErasureFunctions();
 defineTokenFunctions();
 defineUuidV7();
 

@@ -1,4 +1,4 @@
-import { systemNamespace } from '@themisdb/database';
+import { forTarget, readErasures, systemNamespace } from '@themisdb/database';
 import { mustName, themisError, type BackupJob, type BackupJobRequest } from '@themisdb/protocol';
 import { z } from 'zod';
 import { here, leader } from '../../routing/placement.ts';
@@ -152,6 +152,18 @@ export const backupJobRoutes: readonly Route[] = [
     responses: { 200: { description: 'The identity.', schema: z.object({ source: ownSource }) } },
     errors: [],
     handle: async ({ services }) => json(200, { source: await services.backups.source() }),
+  }),
+  defineRoute({
+    ...place,
+    method: 'GET',
+    path: `${path}/erasures`,
+    summary: 'Read the keyed hashes of all erasures, which `themisdb backup` adds to its target.',
+    responses: {
+      200: { description: 'The list.', schema: z.object({ erasures: z.array(z.looseObject({})) }) },
+    },
+    errors: [],
+    handle: async ({ services }) =>
+      json(200, { erasures: (await readErasures(services.database)).map(forTarget) }),
   }),
   defineRoute({
     ...place,

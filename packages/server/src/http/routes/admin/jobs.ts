@@ -37,7 +37,7 @@ const summary = z
     name: z.string().meta({ description: 'The type and the number, such as `backup-7`.' }),
     type: z.string().meta({
       description:
-        '`backup`, `verify`, `restore`, `index`, `migration`, `rotation`, `purge`, or a type that moves ranges.',
+        '`backup`, `verify`, `restore`, `index`, `migration`, `rotation`, `purge`, `erasure`, `erasure-purge`, or a type that moves ranges.',
     }),
     description: z.string(),
     state: z.enum(['running', 'paused', 'stuck', 'done', 'failed', 'cancelled']),

@@ -2,6 +2,7 @@ import { allNamespaces, mustBeAllowed, nameOf } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { z } from 'zod';
 import { dataRead, leader } from '../../routing/placement.ts';
+import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson } from '../../routing/schemas.ts';
 import { ndjsonType } from '../../transport/media-type.ts';
@@ -184,6 +185,7 @@ export const replicationRoutes: readonly Route[] = [
       ctx.takeStreamSlot();
       const lines = ctx.services.replication.standby.part(body);
       const first = await lines.next();
+      noteStandby(ctx, body.after);
       ctx.services.audit.count('STANDBY_READ', { who: nameOf(ctx.principal) });
       return { status: 200, contentType: ndjsonType, stream: joined(first, lines) };
     },
@@ -198,11 +200,11 @@ export const replicationRoutes: readonly Route[] = [
     body: { schema: z.strictObject({ primary, after: z.string() }) },
     responses: identified,
     errors: ['BAD_REQUEST', 'CHANGES_TRIMMED', 'INVALID_FIELD'],
-    handle: async ({ services }, { body }) =>
-      json(200, {
-        id: body.primary,
-        idle: await services.replication.standby.poll(body.primary, body.after),
-      }),
+    async handle(ctx, { body }) {
+      const idle = await ctx.services.replication.standby.poll(body.primary, body.after);
+      noteStandby(ctx, body.after);
+      return json(200, { id: body.primary, idle });
+    },
   }),
   defineRoute({
     ...roleChange,
@@ -228,3 +230,7 @@ export const replicationRoutes: readonly Route[] = [
     },
   }),
 ];
+
+function noteStandby(ctx: RequestContext, after: string | undefined): void {
+  ctx.services.replication.noteStandby(ctx.header('user-agent'), nameOf(ctx.principal), after);
+}

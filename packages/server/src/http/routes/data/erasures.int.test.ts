@@ -1,0 +1,125 @@
+// What an erasure reaches and refuses. A dry run takes the same steps, and needs no purge.
+import type { ErasurePreview } from '@themisdb/protocol';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import {
+  expectDenied,
+  startTenants,
+  type Tenants,
+  type TestUser,
+} from '../../../testing/tenants.ts';
+import type { TestResponse } from '../../../testing/test-server.ts';
+
+let tenants: Tenants;
+let root: TestUser;
+let officer: TestUser;
+
+beforeAll(async () => {
+  tenants = await startTenants();
+  ({ root } = tenants);
+  const permissions = ['entity:erase', 'entity:read', 'query:run'];
+  await root.http('PUT /api/admin/roles/officer', { permissions });
+  officer = await tenants.add('dpo', 'officer');
+  await root.sql(`
+    CREATE TABLE people (id int PRIMARY KEY, boss int REFERENCES people ON DELETE SET NULL);
+    CREATE TABLE orders (id int PRIMARY KEY, person int REFERENCES people, region text);
+    CREATE TABLE invoices (id int PRIMARY KEY, person int REFERENCES people ON DELETE RESTRICT);
+    CREATE TABLE desks (id int PRIMARY KEY, person int REFERENCES people ON DELETE SET NULL, CHECK (id < 9 OR person IS NOT NULL));
+    CREATE TABLE logins (person int REFERENCES people, day int) PARTITION BY RANGE (day);
+    CREATE TABLE early PARTITION OF logins FOR VALUES FROM (0) TO (10);
+    CREATE TABLE memos () USING document;
+    INSERT INTO people VALUES (1, NULL), (2, 1), (3, NULL), (4, NULL), (5, NULL);
+    INSERT INTO orders VALUES (10, 1, 'north'), (11, 2, 'north'), (12, 5, 'south');
+    INSERT INTO invoices VALUES (1, 3);
+    INSERT INTO desks VALUES (9, 4);
+    INSERT INTO logins VALUES (1, 1);
+    INSERT INTO memos (about) VALUES (1), ('1'), (2)`);
+});
+afterAll(() => tenants.server.stop());
+
+function erase(
+  user: TestUser,
+  key: string,
+  more: object = { dry_run: true },
+): Promise<TestResponse> {
+  return user.http('POST /erasures', { collection: 'people', key, ...more });
+}
+
+async function effectsOf(user: TestUser, key: string): Promise<string[]> {
+  const { json, text, status } = await erase(user, key);
+  expect(status, text).toBe(200);
+  return (json as ErasurePreview).effects
+    .map(({ collection, removed, cleared }) => `${collection} ${removed} ${cleared}`)
+    .toSorted();
+}
+
+test('a dry run shows what would go, and removes nothing', async () => {
+  expect(await effectsOf(officer, '1')).toEqual(['early 1 0', 'orders 1 0', 'people 1 1']);
+  const preview = (await erase(officer, '1')).json as ErasurePreview;
+  expect(preview.effects).toContainEqual(
+    expect.objectContaining({ collection: 'orders', keys: ['10'] }),
+  );
+  expect(preview.warnings).toEqual([expect.stringMatching(/declare no reference.*: memos$/)]);
+  expect(
+    await root.sql("SELECT themis_erase('people', '1', true)->'effects'->0->>'collection'"),
+  ).toBe('people');
+  expect(await root.sql('SELECT count(*), count(boss) FROM people')).toBe('5|1');
+  expect((await officer.http('GET /erasures')).json).toEqual({ erasures: [] });
+});
+
+test('a declared reference is followed, and one that leads nowhere refuses the erasure', async () => {
+  await expect(root.sql("ALTER TABLE memos SET (refers_to = 'about')")).rejects.toMatchObject({
+    code: '22023',
+  });
+  await root.sql("ALTER TABLE memos SET (refers_to = 'about -> persons')");
+  expect((await erase(root, '1')).text).toContain('names the table persons, which does not exist');
+  await root.sql("ALTER TABLE memos SET (refers_to = 'about -> people')");
+  expect(await effectsOf(root, '1')).toContain('memos 2 0');
+  await root.sql('ALTER TABLE memos RESET (refers_to)');
+  expect(await effectsOf(root, '1')).not.toContain('memos 2 0');
+});
+
+test.for([
+  ['3', 'FOREIGN_KEY_VIOLATION'],
+  ['4', 'SCHEMA_VIOLATION'],
+  ['', 'INVALID_KEY'],
+  ['urn:themis:relational:other:people:7c9e6679-7425-40de-944b-e07fc1f90ae7', 'NAMESPACE_MISMATCH'],
+] as const)('the key %j is refused with %s, before anything is removed', async ([key, code]) => {
+  expect((await erase(root, key, {})).code).toBe(code);
+  expect(await root.sql('SELECT count(*) FROM people')).toBe('5');
+  expect((await root.http('GET /erasures')).json).toEqual({ erasures: [] });
+});
+
+test('an erasure cannot be part of a transaction block', async () => {
+  await expect(root.sql("BEGIN; SELECT themis_erase('people', '1')")).rejects.toMatchObject({
+    code: '25001',
+  });
+  await root.sql('ROLLBACK');
+});
+
+test('neither an owner nor a browser may erase', async () => {
+  expect((await erase(tenants.own, '1')).status).toBe(403);
+  await expectDenied(
+    tenants.own,
+    "SELECT themis_erase('people', '1')",
+    "SELECT themis_erasure('x')",
+  );
+  const login = await tenants.server.send('POST', '/auth/login', {
+    json: { user: 'dpo', password: 'correct horse' },
+  });
+  const { status, text } = await tenants.server.send('POST', '/erasures', {
+    json: { collection: 'people', key: '1' },
+    headers: { authorization: `Bearer ${login.json.token}` },
+  });
+  expect([status, text]).toEqual([403, expect.stringContaining('browser')]);
+});
+
+test('a policy that hides an affected row refuses the erasure', async () => {
+  await root.sql(
+    `ALTER TABLE orders ENABLE ROW LEVEL SECURITY; CREATE POLICY north ON orders USING (region = 'north')`,
+  );
+  expect(await effectsOf(officer, '2')).toEqual(['orders 1 0', 'people 1 0']);
+  expect((await erase(officer, '5', {})).text).toContain('a policy of orders may hide a row');
+  await root.sql('DELETE FROM orders WHERE id = 12');
+  expect((await erase(officer, '5', {})).status).toBe(403);
+  expect((await erase(root, '5')).status).toBe(200);
+});

@@ -1,0 +1,360 @@
+// The erasure of a person, in the history, through faults, and in restores.
+import { MemoryBackups } from '@themisdb/backup/testing';
+import type { ThemisClient } from '@themisdb/client';
+import type { BackupJob, ErasureReceipt, ErasureStatus, JobSummary } from '@themisdb/protocol';
+import { longTest } from '@themisdb/testing/effort';
+import { expect, test } from 'vitest';
+import { withSqlCluster, type SqlCluster } from './testing/sql-cluster.ts';
+import type { SimServer } from './world/sim-server.ts';
+
+const marker = 'q7zk2xw9lp4rv8tn';
+/** The key is personal data too. */
+const ada = `ada-${marker}`;
+
+const schema = `
+  CREATE TABLE doctors (id int PRIMARY KEY, name text);
+  CREATE TABLE patients (id text PRIMARY KEY, mail text UNIQUE, age int, doctor int REFERENCES doctors,
+    guardian text REFERENCES patients);
+  CREATE TABLE visits (id int PRIMARY KEY, patient text REFERENCES patients, note text);
+  CREATE TABLE findings (id int PRIMARY KEY, visit int REFERENCES visits ON DELETE CASCADE, note text);
+  CREATE TABLE letters (id int PRIMARY KEY, mail text REFERENCES patients (mail) ON DELETE CASCADE, note text);
+  CREATE TABLE beds (id int PRIMARY KEY, patient text REFERENCES patients ON DELETE SET NULL, ward text);
+  CREATE TABLE knows () USING edge;
+  CREATE TABLE notes () USING document WITH (refers_to = 'patient -> patients');
+  CREATE TABLE pulse () USING timeseries WITH (refers_to = 'patient -> patients')`;
+
+function rowsOf(id: string, n: number, note: string): string {
+  return `
+    INSERT INTO patients VALUES ('${id}', '${note}@example.org', 30, 1);
+    INSERT INTO visits VALUES (${n}, '${id}', '${note}');
+    INSERT INTO findings VALUES (${n}, ${n}, '${note}');
+    INSERT INTO letters VALUES (${n}, '${note}@example.org', '${note}');
+    INSERT INTO beds VALUES (${n}, '${id}', 'east');
+    INSERT INTO knows (_from, _to, note) VALUES ('doctors/1', 'patients/${id}', '${note}');
+    INSERT INTO notes (patient, note) VALUES ('${id}', '${note}');
+    INSERT INTO pulse (time, value, patient) VALUES (now(), 60, '${id}')`;
+}
+
+const tables = ['patients', 'visits', 'findings', 'letters', 'beds', 'knows', 'notes', 'pulse'];
+/** The sizes of `tables` with one patient. The bed of the other one stays. */
+const withoutAda = [1, 1, 1, 1, 2, 1, 1, 1];
+
+interface Clinic extends SqlCluster {
+  readonly client: ThemisClient;
+  readonly files: MemoryBackups['files'];
+  readonly sql: (text: string) => Promise<string[][]>;
+  /** Returns the rows of `tables`. */
+  readonly read: (options?: { namespace?: string; asOf?: number }) => Promise<object[][]>;
+  readonly erase: (collection?: string, key?: string) => Promise<ErasureStatus>;
+  readonly receiptOf: (erasure: ErasureStatus) => Promise<ErasureReceipt>;
+  /** Runs a backup or a restore to its end. */
+  readonly run: (route: '' | '/restore', json?: object) => Promise<BackupJob>;
+}
+
+function withClinic(body: (clinic: Clinic) => Promise<void>, settings = {}): Promise<void> {
+  const { files, repository } = new MemoryBackups();
+  const machine = { openBackups: () => repository };
+  return withSqlCluster({ shards: 3, machine, settings }, async (given) => {
+    const { cluster, followers, connect } = given;
+    const client = cluster.client();
+    const connection = await connect(followers[0]!);
+    const sql: Clinic['sql'] = async (text) => (await connection.query(text)).rows;
+    await sql(`${schema}; INSERT INTO doctors VALUES (1, 'House')`);
+    await sql(rowsOf(ada, 1, marker));
+    await sql(rowsOf('bob', 2, 'cough'));
+    await cluster.sleep(1000);
+    expect(await Promise.all(cluster.servers.map(hasMarker))).toEqual([true, true, true]);
+    await body({
+      ...given,
+      client,
+      files,
+      sql,
+      async read({ namespace = 'default', asOf } = {}) {
+        const all: object[][] = [];
+        for (const table of asOf === undefined ? tables : tables.slice(0, -1)) {
+          const json = { query: `FOR row IN ${table} RETURN row`, options: { asOf } };
+          const headers = { 'x-themis-namespace': namespace };
+          all.push(
+            (await client.request<{ results: object[] }>('POST', '/query/aql', { json, headers }))
+              .results,
+          );
+        }
+        return all;
+      },
+      async erase(collection = 'patients', key = ada) {
+        const [[text]] = (await sql(`SELECT themis_erase('${collection}', '${key}')`)) as [
+          [string],
+        ];
+        return JSON.parse(text) as ErasureStatus;
+      },
+      async receiptOf({ id }) {
+        for (; ; await cluster.sleep(500)) {
+          const status = await client.request<ErasureStatus>('GET', `/erasures/${id}`);
+          if (status.state === 'done') return status.receipt;
+        }
+      },
+      async run(route, json = {}) {
+        let job = await client.request<BackupJob>('POST', `/api/admin/backups${route}`, { json });
+        for (; job.state === 'running'; await cluster.sleep(100))
+          job = await client.request<BackupJob>('GET', `/api/admin/backups/jobs/${job.id}`);
+        return job;
+      },
+    });
+  });
+}
+
+async function hasMarker({ engine }: SimServer): Promise<boolean> {
+  for await (const batch of engine.scan({}))
+    if (batch.some(({ key, value }) => Buffer.concat([key, value]).includes(marker))) return true;
+  return false;
+}
+
+async function expectPurged({ cluster }: Clinic): Promise<void> {
+  expect(await Promise.all(cluster.servers.map(hasMarker))).toEqual([false, false, false]);
+}
+
+function expectWithoutAda(rows: object[][], sizes = withoutAda): void {
+  expect(JSON.stringify(rows)).not.toContain(marker);
+  expect(rows.map(({ length }) => length)).toEqual(sizes.slice(0, rows.length));
+}
+
+const nowOf = async ({ sql, cluster }: Clinic): Promise<number> => {
+  await cluster.sleep(100);
+  const nowMs = Math.floor(Number(await sql('SELECT extract(epoch FROM now()) * 1000')));
+  await cluster.sleep(100);
+  return nowMs;
+};
+
+test(
+  'a person leaves all models, the history and the feed, and other people keep theirs',
+  longTest,
+  () =>
+    withClinic(async (clinic) => {
+      const { sql, read, erase, client } = clinic;
+      await sql(`CREATE TABLE trail (line text);
+      CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO trail VALUES (OLD.note); RETURN NULL; END $$;
+      CREATE TRIGGER keep BEFORE DELETE ON visits FOR EACH ROW EXECUTE FUNCTION keep();
+      CREATE PUBLICATION everything FOR ALL TABLES`);
+      await sql("SELECT pg_create_logical_replication_slot('mirror', 'pgoutput')");
+      const before = await nowOf(clinic);
+      await sql('UPDATE patients SET age = 31');
+      const retried = {
+        json: { query: 'FOR p IN patients UPDATE p WITH { age: 32 } IN patients RETURN NEW' },
+        headers: { 'idempotency-key': 'birthday' },
+      };
+      expect(JSON.stringify(await client.request('POST', '/query/aql', retried))).toContain(marker);
+
+      const erasure = await erase();
+      expect(erasure.state).toBe('purging');
+      expectWithoutAda(await read());
+      const past = await read({ asOf: before });
+      expectWithoutAda(past);
+      expect(past[0]).toMatchObject([{ id: 'bob', age: 30 }]);
+      expect(past[4]).toContainEqual(
+        expect.objectContaining({ id: 1, patient: null, ward: 'east' }),
+      );
+      expect(await sql('SELECT name FROM doctors UNION ALL TABLE trail')).toEqual([['House']]);
+      const again = await client.request('POST', '/query/aql', retried).catch(String);
+      expect(JSON.stringify(again)).not.toContain(marker);
+      const { changes } = await client.request<{
+        changes: { operation: string; collection: string }[];
+      }>('GET', '/changefeed?previous=true&limit=1000');
+      expect(JSON.stringify(changes)).not.toContain(marker);
+      expect(changes.findLast(({ collection }) => collection === 'visits')).toMatchObject({
+        operation: 'remove',
+      });
+
+      const receipt = await clinic.receiptOf(erasure);
+      expect(receipt.effects).toEqual(
+        expect.arrayContaining(
+          tables.map((collection) => ({
+            collection,
+            removed: collection === 'beds' ? 0 : 1,
+            already_deleted: 0,
+            cleared: collection === 'beds' ? 1 : 0,
+          })),
+        ),
+      );
+      expect(receipt).toMatchObject({
+        nodes: [1, 2, 3],
+        followers: [{ kind: 'feed' }, { kind: 'slot', name: 'mirror', is_lagging: true }],
+      });
+      await expectPurged(clinic);
+    }),
+);
+
+test(
+  'a person who was deleted is found in the history, also across a rewrite and a truncation',
+  longTest,
+  () =>
+    withClinic(async (clinic) => {
+      const { sql, read } = clinic;
+      await sql('ALTER TABLE visits ALTER note TYPE varchar(50) USING note || 1');
+      await sql('TRUNCATE letters');
+      await sql("INSERT INTO letters VALUES (2, 'cough@example.org', 'cough')");
+      const before = await nowOf(clinic);
+      await sql(`DELETE FROM visits WHERE id = 1; DELETE FROM patients WHERE id = '${ada}'`);
+
+      const { effects } = await clinic.receiptOf(await clinic.erase());
+      expect(
+        effects
+          .filter((each) => each.already_deleted === 1)
+          .map((each) => each.collection)
+          .toSorted(),
+      ).toEqual(['findings', 'letters', 'patients', 'visits']);
+      expectWithoutAda(await read());
+      expectWithoutAda(await read({ asOf: before }));
+      await expectPurged(clinic);
+    }),
+);
+
+test(
+  'a row that has passed to another person keeps its later versions and what refers to it',
+  longTest,
+  () =>
+    withClinic(async (clinic) => {
+      const { sql, read } = clinic;
+      await sql(`UPDATE patients SET guardian = '${ada}' WHERE id = 'bob'`);
+      await sql(
+        `INSERT INTO visits VALUES (3, '${ada}', 'misfiled'); INSERT INTO findings VALUES (3, 3, 'flu')`,
+      );
+      const before = await nowOf(clinic);
+      await sql("UPDATE visits SET patient = 'bob' WHERE id = 3");
+      await expect(clinic.erase()).rejects.toThrow(/23503 .*another row of patients/);
+      await sql('UPDATE patients SET guardian = NULL');
+
+      await clinic.receiptOf(await clinic.erase());
+      expectWithoutAda(await read(), [1, 2, 2, 1, 2, 1, 1, 1]);
+      expectWithoutAda(await read({ asOf: before }), [1, 1, 2, 1, 2, 1, 1]);
+      await expectPurged(clinic);
+    }),
+);
+
+test(
+  'an erasure resumes after a failover, and a node that is down delays only the receipt',
+  longTest,
+  () =>
+    withClinic(async (clinic) => {
+      const { cluster, client, leader, read } = clinic;
+      const before = await nowOf(clinic);
+      const erasing = clinic.erase();
+      await cluster.sleep(2000);
+      leader.stop('power failure');
+      const first = await erasing;
+      await cluster.sleep(30_000);
+      expectWithoutAda(await read({ asOf: before }));
+      const second = await clinic.erase('patients', 'bob');
+      expect(second.state).toBe('purging');
+      await cluster.sleep(60_000);
+      expect(await client.request('GET', `/erasures/${first.id}`)).toMatchObject({
+        state: 'purging',
+      });
+      const { jobs } = await client.request<{ jobs: JobSummary[] }>('GET', '/api/admin/jobs');
+      expect(jobs.find(({ type }) => type === 'erasure-purge')?.problem).toBe(
+        `waiting for node ${leader.id}`,
+      );
+
+      leader.start();
+      for (const each of [first, second])
+        expect((await clinic.receiptOf(each)).nodes).toEqual([1, 2, 3]);
+      await expectPurged(clinic);
+    }),
+);
+
+test(
+  'every restore leaves out the earlier versions, and the chain of backups continues',
+  longTest,
+  () =>
+    withClinic(async (clinic) => {
+      const { sql, read, run, files } = clinic;
+      await run('', { full: true });
+      await sql(
+        `UPDATE visits SET note = note || '!'; INSERT INTO pulse (time, value, patient) VALUES (now() - interval '1s', 1, '${ada}')`,
+      );
+      const before = await nowOf(clinic);
+      await run('');
+      await sql('ALTER TABLE patients RENAME TO people');
+      await sql('ALTER TABLE people ALTER age TYPE text');
+      for (const name of ['notes', 'pulse'])
+        await sql(`ALTER TABLE ${name} SET (refers_to = 'patient -> people')`);
+      await sql(
+        `UPDATE knows SET _to = replace(_to, 'patients', 'people'); UPDATE visits SET note = note || '?'`,
+      );
+      const { backups } = await clinic.receiptOf(await clinic.erase('people'));
+      expect(backups).toEqual([{ target: 'memory', chain: expect.any(String), kept_until: null }]);
+      await sql('ALTER TABLE people RENAME TO patients');
+
+      expect(
+        await run('/restore', { namespace: 'default', as: 'earlier', to_ms: before }),
+      ).toMatchObject({ state: 'done' });
+      expectWithoutAda(await read({ namespace: 'earlier' }));
+      await expectPurged(clinic);
+
+      await sql(`INSERT INTO patients (id, age) VALUES ('${ada}', 'anew')`);
+      expect((await run('')).result).toMatchObject({ kind: 'incremental' });
+      await run('/restore', { namespace: 'default', as: 'later' });
+      const [patients, ...others] = await read({ namespace: 'later' });
+      expect(patients).toContainEqual(expect.objectContaining({ id: ada, age: 'anew' }));
+      expectWithoutAda(others, withoutAda.slice(1));
+
+      const [name, bytes] = [...files].find(([file]) => file.endsWith('.erasure'))!;
+      expect(Buffer.from(bytes).includes(marker)).toBe(false);
+      const refused = async (): Promise<unknown> =>
+        (await run('/restore', { namespace: 'default', as: 'never' })).error;
+      files.set(name, bytes.subarray(10));
+      expect(await refused()).toMatchObject({
+        code: 'BACKUP_CORRUPT',
+        message: expect.stringContaining('is damaged'),
+      });
+      files.delete(name);
+      expect(await refused()).toMatchObject({
+        code: 'BACKUP_CORRUPT',
+        message: expect.stringContaining('is missing'),
+      });
+      await run('');
+      expect(await refused()).toBeUndefined();
+    }),
+);
+
+test(
+  'a restore also leaves out the rows that the history had lost before the erasure',
+  longTest,
+  () =>
+    withClinic(
+      async (clinic) => {
+        const { sql, read, run, cluster } = clinic;
+        await run('', { full: true });
+        await sql(`DELETE FROM visits WHERE id = 1; DELETE FROM patients WHERE id = '${ada}'`);
+        await cluster.sleep(11 * 60_000);
+        const { effects } = await clinic.receiptOf(await clinic.erase());
+        expect(effects.map(({ collection }) => collection).toSorted()).toEqual([
+          'knows',
+          'notes',
+          'pulse',
+        ]);
+
+        await run('/restore', { namespace: 'default', as: 'earlier' });
+        expectWithoutAda(await read({ namespace: 'earlier' }));
+        await run('/restore', { namespace: 'default', collection: 'findings', as: 'old_findings' });
+        expect(await sql('SELECT note FROM old_findings')).toEqual([['cough']]);
+        await expectPurged(clinic);
+      },
+      { 'store.historyMs': 1000 },
+    ),
+);
+
+test('a backup from before a table got other keys loses the same person', longTest, () =>
+  withClinic(async (clinic) => {
+    const { sql, run } = clinic;
+    await sql(`CREATE TABLE staff (id int PRIMARY KEY, badge int NOT NULL, name text);
+      INSERT INTO staff VALUES (1, 2, 'Eve'), (2, 1, 'Joe')`);
+    await run('', { full: true });
+    await sql('ALTER TABLE staff DROP CONSTRAINT staff_pkey, ADD PRIMARY KEY (badge)');
+    await clinic.erase('staff', '2');
+    await run('/restore', { namespace: 'default', collection: 'staff', as: 'old_staff' });
+    expect(await sql('SELECT name FROM staff UNION ALL SELECT name FROM old_staff')).toEqual([
+      ['Joe'],
+      ['Joe'],
+    ]);
+  }),
+);

@@ -398,13 +398,14 @@ export const published: readonly Section[] = [
   },
   {
     title: 'SQL in a cluster',
-    text: 'Connections are spread evenly over the nodes. `3x8` means three nodes and eight shards, with whole tables unless it says otherwise. A capacity is computed from the CPU time of the busiest node. That of transactions is a geometric mean of four, or with shard keys (`keyed`) of the three of TPC-C.',
+    text: 'Connections are spread evenly over the nodes. `3x8` means three nodes and eight shards, with whole tables unless it says otherwise. A capacity is computed from the CPU time of the busiest node, or from its function calls, which leave out the kernel, TLS and RocksDB. That of transactions is a geometric mean of four, or with shard keys (`keyed`) of the three of TPC-C.',
     workloads: {
       'cluster-sql': {
         'lookup on 3x1: round trips, worst node': { value: 1 },
         'page with joins on 3x1: round trips, worst node': { value: 1 },
         'ORM request on 3x1: round trips, worst node': { value: 7 },
         'new order on 3x1: round trips, worst node': { value: 9 },
+        'new order on 5x1: round trips, worst node': { value: 9 },
         'function with ten updates on 3x1: round trips, worst node': { value: 3 },
         'page beside a writer on 3x8-divided: round trips, worst node': { value: 5 },
         'ORM request on 3x8: round trips, worst node': { value: 7 },
@@ -414,6 +415,11 @@ export const published: readonly Section[] = [
         'lookup on 3x1: CPU time of all nodes over one node': { value: 2 },
         'pages on 9x10: computed capacity over one node': { value: 6.5 },
         'transactions on 9x10-keyed: computed capacity over one node': { value: 6 },
+        'pages on 3x1: capacity by calls over one node': {},
+        'transactions on 3x1: capacity by calls over one node': {},
+        'transactions on 3x8: capacity by calls over one node': {},
+        'pages on 9x10: capacity by calls over one node': {},
+        'transactions on 9x10-keyed: capacity by calls over one node': {},
       },
     },
   },

@@ -154,16 +154,26 @@ export class Alteration {
    */
   async #canFollow(): Promise<boolean> {
     const old = this.#old;
-    const { changesKeys, conversions } = this.#plan;
     const { database, schemaTransaction } = this.#session;
     const schema = schemaTransaction!.schema!;
     if (!schema.mayFollow(old.id) || isTemporary(old.name)) return false;
     if (old.model === 'timeseries' || !holdsData(old)) return false;
-    if (changesKeys && [...(conversions?.values() ?? [])].some(({ isStable }) => isStable !== true))
-      return false;
+    if (this.#plan.changesKeys && this.#hasVolatileKey()) return false;
     if (schema.isJoint || (old.sql?.partitioning ?? old.sql?.partitionOf) !== undefined)
       return true;
     return (await inSnapshot(database.store, (each) => each.reader(old).count())) > 0;
+  }
+
+  #hasVolatileKey(): boolean {
+    const { spec, conversions } = this.#plan;
+    const ofKey = ['_key', spec.shardKey, ...(spec.sql?.primaryKey?.columns ?? [])];
+    // A generated column can read any other.
+    const readsAll = spec.columns?.some(
+      ({ name, generated }) => generated !== undefined && ofKey.includes(name),
+    );
+    return [...(conversions ?? [])].some(
+      ([name, { isStable }]) => isStable !== true && (readsAll === true || ofKey.includes(name)),
+    );
   }
 
   /**

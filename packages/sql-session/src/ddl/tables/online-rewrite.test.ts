@@ -78,6 +78,7 @@ describe('a rewrite outside a transaction block', () => {
     'ALTER id TYPE numeric',
     'SET (shard_key = tenant)',
     'DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, tenant), SET (shard_key = tenant)',
+    'ADD token uuid NOT NULL DEFAULT gen_random_uuid(), SET (shard_key = tenant)',
   ];
   const layouts: TestDatabaseOptions[] = [
     { shards: 1 },

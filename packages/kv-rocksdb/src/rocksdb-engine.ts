@@ -6,6 +6,7 @@ import {
   type ThemisError,
   hasCode,
   PendingCalls,
+  PartSize,
 } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import {
@@ -114,10 +115,6 @@ const highKey = new Uint8Array(300).fill(0xff);
 const scrubStepBytes = 256 * 1024;
 const firstReadEntriesMax = 256;
 
-function entriesFitting(valueBytes: number): number {
-  return Math.ceil(scanBatchBytes / valueBytes);
-}
-
 /** A native snapshot. Creating and destroying one is costly, so all callers between two write batches share it. */
 interface SharedSession {
   readonly session: NativeSession;
@@ -161,7 +158,8 @@ class Engine implements KvEngine {
   #closing: Promise<void> | undefined;
   #gets = 0;
   #scans = 0;
-  #largestScannedBytes = 1;
+  /** The size of a value is unknown until it has been read, so scans start small, above all if the engine has large values. */
+  readonly #firstPart = new PartSize(firstReadEntriesMax, firstReadEntriesMax, scanBatchBytes);
   #batches = 0;
   #operations = 0;
   #files: KvFileStats = { indexBytes: 0, pendingCompactionBytes: 0 };
@@ -236,13 +234,8 @@ class Engine implements KvEngine {
     try {
       let left = limit;
       let ahead: Promise<KvEntry[]> | undefined;
-      // The size of a value is unknown until it has been read, so reads start small, above all if the engine has large values.
-      let count = Math.min(
-        left,
-        batchEntries,
-        firstReadEntriesMax,
-        entriesFitting(this.#largestScannedBytes),
-      );
+      const part = new PartSize(this.#firstPart.count, batchEntries, scanBatchBytes);
+      let count = Math.min(left, part.count);
       let largestBytes = 1;
       for (let batches = 0; left > 0; batches++) {
         const entries = await native('scanning', () =>
@@ -251,8 +244,9 @@ class Engine implements KvEngine {
         left -= entries.length;
         if (entries.length < count) left = 0;
         for (const { value } of entries) largestBytes = Math.max(largestBytes, value.length);
-        this.#largestScannedBytes = Math.max(this.#largestScannedBytes, largestBytes);
-        count = Math.min(left, batchEntries, 4 * count, entriesFitting(largestBytes));
+        this.#firstPart.allowFor(largestBytes);
+        part.note(1, largestBytes);
+        count = Math.min(left, part.count);
         // From the second batch on, read ahead while the consumer works.
         ahead = batches > 0 && left > 0 ? cursor.read(count) : undefined;
         ahead?.catch(() => {});

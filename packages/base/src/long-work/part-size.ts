@@ -20,7 +20,16 @@ export class PartSize {
   /** @param isCut Whether the read has stopped at these rows because the further ones were large. */
   note(count: number, bytes: number, isCut: boolean = false): void {
     if (count === 0) return;
-    const fitting = Math.ceil((count * this.#bytesMax) / Math.max(bytes, 1));
-    this.#count = Math.min(this.#countMax, partGrowth * (isCut ? count : this.#count), fitting);
+    const grown = partGrowth * (isCut ? count : this.#count);
+    this.#count = Math.min(this.#countMax, grown, this.#fitting(count, bytes));
+  }
+
+  /** Lowers the count, so that a part fits even if all its rows have this size. */
+  allowFor(rowBytes: number): void {
+    this.#count = Math.min(this.#count, this.#fitting(1, rowBytes));
+  }
+
+  #fitting(count: number, bytes: number): number {
+    return Math.ceil((count * this.#bytesMax) / Math.max(bytes, 1));
   }
 }

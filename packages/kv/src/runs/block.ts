@@ -1,5 +1,5 @@
 // Within this package, a block can also hold tombstones. The value of a tombstone starts after its end.
-import { emptyBytes, pooledBytes } from '@themisdb/base';
+import { emptyBytes, PartSize, pooledBytes } from '@themisdb/base';
 import type { KvBlock, KvEngine, KvEntry, KvRange, ReadOptions } from '../engine.ts';
 
 /** See `KvBulkWrite`. */
@@ -151,12 +151,14 @@ export async function* boundedScan(
   { gte, lt }: KvRange,
   { snapshot }: ReadOptions,
 ): AsyncGenerator<KvEntry[], void> {
-  for (let from = gte, batchEntries = 16, isResized = true; isResized;) {
+  const part = new PartSize(16, 512, scannedBytes);
+  for (let from = gte, batchEntries = part.count, isResized = true; isResized;) {
     isResized = false;
     for await (const batch of engine.scan({ gte: from, lt }, { snapshot, batchEntries })) {
       yield batch;
       const bytes = batch.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-      const fitting = Math.min(512, Math.ceil((batch.length * scannedBytes) / bytes));
+      part.note(batch.length, bytes);
+      const fitting = part.count;
       isResized =
         batch.length === batchEntries && (fitting > 4 * batchEntries || 4 * fitting < batchEntries);
       if (!isResized) continue;

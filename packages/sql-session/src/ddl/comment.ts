@@ -14,6 +14,9 @@ import { changeExtension } from './databases/extension-statements.ts';
 import { changeTrigger } from './routines/trigger-statements.ts';
 import { targetCollation } from './types/collation-statements.ts';
 
+/** Every node keeps all comments in memory, with the catalog. */
+const commentLengthMax = 65_536;
+
 function changeTable(
   table: CollectionInfo,
   ddl: Ddl,
@@ -29,6 +32,11 @@ export async function comment(
   ddl: Ddl,
 ): Promise<void> {
   const text = given || undefined;
+  if (text !== undefined && text.length > commentLengthMax)
+    throw sqlError(
+      '54000',
+      `a comment can have at most ${commentLengthMax} characters, and this one has ${text.length}`,
+    );
   const replaced = (all: readonly SqlComment[], name: string): SqlComment[] => [
     ...all.filter((each) => each.name !== name),
     ...(text === undefined ? [] : [{ name, text }]),

@@ -43,6 +43,7 @@ import { entryChanges, precomputeEntries } from '../write/index-changes.ts';
 import { valueTaken } from '../write/value-taken.ts';
 import { ChangedClaims, type Claim } from './changed-claims.ts';
 import { LayerWriter } from './layer-writer.ts';
+import { mustHaveShortParts, partBytesMax } from '../write/long-parts.ts';
 import { ownerWriter, type OwnerWriter } from './owner.ts';
 import { lookUp, scanFor } from './read-sorted.ts';
 import { SortBuffers } from './sort-buffers.ts';
@@ -294,6 +295,8 @@ export class BulkChanger implements Changer {
     const collection = this.#table;
     const { body } = versions;
     const { uuid } = old;
+    if (body !== undefined && body.length > partBytesMax)
+      mustHaveShortParts(this.#state, collection, body, old);
     for (const entry of entryChanges(this.#state, collection, key, versions)) {
       const isClaim = entry.index.unique && spaceOf(entry.key) === space.placed;
       if (isClaim && body !== undefined) this.#claims.note(entry, line);

@@ -51,6 +51,7 @@ import type { TransactionState } from '../state.ts';
 import { valueTaken } from '../write/value-taken.ts';
 import type { TransactionWriter } from '../write/writer.ts';
 import { JsonRowWriter } from './json-row.ts';
+import { mustHaveShortParts, partBytesMax } from '../write/long-parts.ts';
 import { ownerWriter, type OwnerWriter } from './owner.ts';
 import { RowCopier } from './row-copier.ts';
 import { SortedRows, type Duplicate } from './sorted-rows.ts';
@@ -320,6 +321,12 @@ export class BulkLoader implements RowLoader {
   /** Completes the record at `start`, from the index with the position `first` on. */
   #end(start: number, line: number, first = 0): Promise<void> | undefined {
     const { records, indexes } = this.#rows;
+    if (first === 0 && records.out.length - start > partBytesMax)
+      mustHaveShortParts(
+        this.#host.state,
+        this.#collection,
+        records.out.subarray(start + headBytes),
+      );
     for (let i = first; i < indexes.length; i++) {
       const adding = indexes[i]!.add(records.out.bytes, start, start + headBytes, line);
       if (adding !== undefined) return adding.then(this.#end.bind(this, start, line, i + 1));

@@ -5,6 +5,7 @@ import { keyText } from '@themisdb/storage';
 import type { KeyText, CommittedRecord } from '@themisdb/storage/format';
 import type { TransactionState } from '../state.ts';
 import { bufferChanges, checkOwners, type EntryChange } from './index-changes.ts';
+import { mustHaveShortParts, partBytesMax } from './long-parts.ts';
 import type { RowChange } from './row-change.ts';
 import { recordKeyOf } from './value-taken.ts';
 
@@ -106,6 +107,8 @@ export function bufferChange(
     throw keyExists(collection, name);
   }
   if (body !== undefined) state.mustAdmitRow(collection, body.length);
+  if (body !== undefined && body.length > partBytesMax)
+    mustHaveShortParts(state, collection, body, before);
   const entries = checkOwners(state, change, place.key, stored);
   state.mustFit(body?.length ?? 0, 1 + entries.length);
 

@@ -9,7 +9,7 @@ export interface Thresholds {
   readonly stagedShare: number;
   /** Once a transaction has staged, it does so again at this many buffered items. */
   readonly stagedItems: number;
-  /** A statement or a cascade of this many rows may lock its table, so that the set writer can write runs. */
+  /** A statement, a cascade or a commit of this many rows may lock its table, so that it can write runs. */
   readonly stagedRowsMin: number;
   /** An update, a removal or a rewrite decodes all columns of a larger row. */
   readonly partialRowBytesMax: number;

@@ -26,6 +26,7 @@ import {
 import { mustHaveUnusedKeys, findIdempotencyRecord } from './idempotency.ts';
 import type { TransactionState } from './state.ts';
 import { TransactionWriter } from './write/writer.ts';
+import { hasLongCommit, shortenCommit } from './bulk/stage-writes.ts';
 import { keepNetChanges } from './bulk/net-changes.ts';
 import { VisibleWrites } from './command-snapshot.ts';
 import { StoreTableReader } from './table-reader.ts';
@@ -247,7 +248,7 @@ export class StoreTransaction implements Transaction {
   }
 
   /**
-   * 1. Finish the work that was put off: deferred constraints, awaited rows, and the net effect of staged writes.
+   * 1. Finish the work that was put off: deferred constraints, awaited rows, the staging of many writes, and their net effect.
    * 2. If there is nothing to write, confirm the locks and validate the reads. That ends the commit.
    * 3. Send the writes, with the reads to validate and the grants of the locks. `TransactionCommitter` chooses the protocol.
    * 4. If the shards refuse them for a reason that is about to pass, wait, and take step 3 again.
@@ -265,6 +266,7 @@ export class StoreTransaction implements Transaction {
       if (state.writesIfAny?.violations !== undefined) await this.#checkDeferred();
       const onlyLocks = state.requestedRows !== undefined && !state.hasWrites;
       if (state.hasAwaitedRows || onlyLocks) await this.validate();
+      if (hasLongCommit(state)) await this.#shortenCommit();
       if (state.hasLayers) await keepNetChanges(state);
       state.mustBeOpen();
       // A batch operation may have reported the migration only as the error of one item.
@@ -343,6 +345,12 @@ export class StoreTransaction implements Transaction {
     } catch (error) {
       throw await validatedError(this, error);
     }
+  }
+
+  async #shortenCommit(): Promise<void> {
+    const { locks } = this;
+    if (locks === undefined) return await shortenCommit(this.#state, false);
+    await locks.runStatement(() => shortenCommit(this.#state, true), {});
   }
 
   rollback(): void {

@@ -184,17 +184,12 @@ export class WriteState {
       .findLast(({ collectionId }) => collectionId === id);
   }
 
-  /** Removes writes from the buffer, because they are staged now. */
-  evict(
-    records: readonly PendingRecord[],
-    entries: readonly PendingEntry[],
-    layer: StagedLayer,
-  ): void {
+  /** Removes writes from the buffer, because they are staged now. The open snapshots must have kept them. */
+  evict(records: readonly PendingRecord[], entries: readonly PendingEntry[]): void {
     const { buffer } = this;
-    const { statements, reads, heldTables } = this.#owner;
+    const { reads, heldTables } = this.#owner;
     const mark = this.#newestMark?.buffer;
     this.forgetVersions();
-    for (const snapshot of statements.snapshots) snapshot.keep(records, entries, layer);
     buffer.records.evict(records, mark?.records);
     buffer.entries.evict(entries, mark?.entries);
     buffer.bytes = 0;

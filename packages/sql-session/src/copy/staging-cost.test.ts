@@ -1,5 +1,6 @@
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { withDatabase, type TestDatabase } from '@themisdb/database/testing';
+import { verify } from '@themisdb/storage';
 import { TestConnection } from '../testing/sql-connection.ts';
 
 const rows = 240;
@@ -50,3 +51,58 @@ test('a REMOVE that ignores errors keeps one layer for each table of its cascade
     expect(lookups).toBeLessThan(rows / 10);
     expect(await sql.must('SELECT count(*) FROM (TABLE p UNION ALL TABLE c) r')).toBe('0');
   }));
+
+describe.each([1, 3])('a large commit on %i shards', (shards) => {
+  const inserts = Array.from(
+    { length: 6 },
+    (_, n) => `INSERT INTO t SELECT generate_series(${10 * n + 1}, ${10 * n + 10})`,
+  ).join(';');
+
+  function withTable(
+    body: (opened: TestDatabase, sql: TestConnection, other: TestConnection) => Promise<void>,
+  ): Promise<void> {
+    return withDatabase(
+      { shards, thresholds: { stagedItems: 50, stagedRowsMin: 50 } },
+      async (opened) => {
+        const sql = new TestConnection(opened.open);
+        await sql.must('CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (0), (-1)');
+        await body(opened, sql, new TestConnection(opened.open));
+        expect((await verify(...opened.stores.values())).faults).toEqual([]);
+      },
+    );
+  }
+
+  test.each(['READ COMMITTED', 'SERIALIZABLE'])('is staged at %s', (level) =>
+    withTable(async (opened, sql, other) => {
+      await sql.must(`BEGIN ISOLATION LEVEL ${level}; ${inserts}; DELETE FROM t WHERE id = 0`);
+      await other.must('INSERT INTO t VALUES (100)');
+      expect((await stagingOf(opened, () => sql.must('COMMIT'))).files).toBeGreaterThan(0);
+      expect(await other.must('SELECT count(*), sum(id) FROM t')).toBe('62|1929');
+    }),
+  );
+
+  test('does not wait for another writer of its table', () =>
+    withTable(async (opened, sql, other) => {
+      await other.must('BEGIN; DELETE FROM t WHERE id = -1');
+      await sql.must(`BEGIN; ${inserts}`);
+      expect((await stagingOf(opened, () => sql.must('COMMIT'))).layers).toBe(0);
+      await other.must('COMMIT');
+      expect(await other.must('SELECT count(*), sum(id) FROM t')).toBe('61|1830');
+    }));
+
+  test.each([false, true])('without row locks succeeds if the table has changed: %s', (isChanged) =>
+    withTable(async (opened, _, other) => {
+      let attempts = 0;
+      const { layers } = await stagingOf(opened, () =>
+        opened.database.transaction(async (transaction) => {
+          attempts++;
+          for (const from of [1, 31])
+            await transaction.query(`FOR id IN ${from}..${from + 29} INSERT { id } INTO t`).all();
+          if (isChanged) await other.must('INSERT INTO t VALUES (100)');
+        }),
+      );
+      expect([attempts, layers]).toEqual([1, isChanged ? 0 : 1]);
+      expect(await other.must('SELECT count(*) FROM t')).toBe(isChanged ? '63' : '62');
+    }),
+  );
+});

@@ -267,9 +267,18 @@ export interface WriteBufferMark {
   readonly bytes: number;
 }
 
-interface Undo<T> {
+/** What a key had before a write. A map stands for the eviction of all its items, and takes no time to make. */
+type Undo<T> = KeyUndo<T> | Map<KeyText, T>;
+
+interface KeyUndo<T> {
   readonly text: KeyText;
   readonly previous: T | undefined;
+}
+
+function keyUndos<T>(undo: Undo<T>): readonly KeyUndo<T>[] {
+  return undo instanceof Map
+    ? Array.from(undo, ([text, previous]) => ({ text, previous }))
+    : [undo];
 }
 
 function isOtherWrite(
@@ -381,7 +390,7 @@ export class PendingMap<T extends Pending> {
     input: Input,
   ): void {
     for (let i = position; i < this.#undo.length; i++) {
-      const item = this.#byText.get(this.#undo[i]!.text);
+      const item = this.#writtenAt(i);
       if (item !== undefined) visit(item, input);
     }
   }
@@ -392,25 +401,26 @@ export class PendingMap<T extends Pending> {
     input: Input,
   ): boolean {
     for (let i = position; i < this.#undo.length; i++) {
-      const item = this.#byText.get(this.#undo[i]!.text);
+      const item = this.#writtenAt(i);
       if (item !== undefined && matches(item, input)) return true;
     }
     return false;
   }
 
+  #writtenAt(position: number): T | undefined {
+    const undo = this.#undo[position]!;
+    return undo instanceof Map ? undefined : this.#byText.get(undo.text);
+  }
+
   /** Removes items. Only the state that they had at the newest mark stays in memory, for a rollback. */
   evict(items: readonly T[], mark: number | undefined): void {
-    if (mark === undefined && items.length === this.size) {
-      this.#fresh = [];
-      this.#map = this.#sorted = undefined;
-      return;
-    }
+    if (items.length === this.size) return this.#evictAll(mark);
     this.#settle();
     const before = new Map<KeyText, T | undefined>(items.map((item) => [item.text, item]));
     for (const text of before.keys()) this.#byText.delete(text);
     this.#sorted = undefined;
     if (mark === undefined) return;
-    const since = this.#undo.splice(mark);
+    const since = this.#undo.splice(mark).flatMap(keyUndos);
     for (const { text, previous } of since.toReversed())
       if (!this.#byText.has(text)) before.set(text, previous);
     for (const undo of since) if (!before.has(undo.text)) this.#undo.push(undo);
@@ -418,19 +428,34 @@ export class PendingMap<T extends Pending> {
       if (previous !== undefined) this.#undo.push({ text, previous });
   }
 
-  rollbackTo(mark: number): void {
-    while (this.#undo.length > mark) {
-      const { text, previous } = this.#undo.pop()!;
-      const undone = this.onChange && (this.#byText.get(text) ?? previous);
-      if (undone !== undefined) this.onChange!(undone, previous);
-      if (previous === undefined) {
-        this.#byText.delete(text);
-        this.#sorted?.delete(text);
-      } else {
-        this.#byText.set(text, previous);
-        this.#sorted?.set(text, previous);
-      }
+  #evictAll(mark: number | undefined): void {
+    if (mark !== undefined) {
+      let atMark = this.#byText;
+      const since = this.#undo.splice(mark);
+      const earlier = since.findIndex((undo) => undo instanceof Map);
+      if (earlier >= 0) atMark = since.splice(earlier)[0] as Map<KeyText, T>;
+      for (const { text, previous } of since.reverse() as KeyUndo<T>[])
+        if (previous === undefined) atMark.delete(text);
+        else atMark.set(text, previous);
+      this.#undo.push(atMark);
     }
+    this.#fresh = [];
+    this.#map = this.#sorted = undefined;
+  }
+
+  rollbackTo(mark: number): void {
+    while (this.#undo.length > mark)
+      for (const { text, previous } of keyUndos(this.#undo.pop()!)) {
+        const undone = this.onChange && (this.#byText.get(text) ?? previous);
+        if (undone !== undefined) this.onChange!(undone, previous);
+        if (previous === undefined) {
+          this.#byText.delete(text);
+          this.#sorted?.delete(text);
+        } else {
+          this.#byText.set(text, previous);
+          this.#sorted?.set(text, previous);
+        }
+      }
     this.forgetMark();
   }
 

@@ -78,7 +78,7 @@ async function stageRepeatedWrites(state: TransactionState, id: number): Promise
   const records = [...repeated];
   const layer = await layerFor(state, id);
   await stage(state, layer, records, []);
-  state.writes.evict(records, [], layer);
+  state.writes.evict(records, []);
 }
 
 /** Sorts the changes of some areas by entity, and lists the net changes in a new layer instead. */

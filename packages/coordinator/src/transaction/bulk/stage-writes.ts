@@ -1,5 +1,6 @@
-import { isThemisError, thresholds } from '@themisdb/base';
+import { hasCode, isThemisError, thresholds } from '@themisdb/base';
 import type { CollectionInfo, Catalog } from '@themisdb/catalog';
+import { systemNamespace } from '@themisdb/protocol';
 import { catalogShardId } from '@themisdb/sharding';
 import { referencesTo, keyBytes } from '@themisdb/storage';
 import { collectionOfKey, ringTokenOfKey } from '@themisdb/storage/catalog';
@@ -105,7 +106,7 @@ const optionalLockMs = 200;
 
 export async function tryLockTable(
   state: TransactionState,
-  { id }: CollectionInfo,
+  { id }: Pick<CollectionInfo, 'id'>,
 ): Promise<boolean> {
   if (state.options.locksOnlyWrittenRows === true) return false;
   try {
@@ -120,18 +121,68 @@ export async function tryLockTable(
 
 /** Stages the collection that has the most buffered records. */
 export async function stageLargest(state: TransactionState, areRowsLocked = false): Promise<void> {
+  const [largest] = bufferedTables(state);
+  if (largest !== undefined) await stageCollection(state, largest.table, areRowsLocked, true);
+}
+
+/** Returns the collections with buffered records, the largest first. */
+function bufferedTables(state: TransactionState): { table: CollectionInfo; rows: number }[] {
   const counts = new Map<number, number>();
-  state.writes.buffer.records.forEach(
-    ({
-      parts: {
-        collection: { id },
-      },
-    }) => counts.set(id, (counts.get(id) ?? 0) + 1),
+  state.writes.buffer.records.forEach(({ parts: { collection } }) =>
+    counts.set(collection.id, (counts.get(collection.id) ?? 0) + 1),
   );
-  const [largest] = [...counts]
+  return [...counts]
     .sort((a, b) => b[1] - a[1])
-    .flatMap(([id]) => state.catalog.byId(id) ?? []);
-  if (largest !== undefined) await stageCollection(state, largest, areRowsLocked, true);
+    .flatMap(([id, rows]) => {
+      const table = state.catalog.byId(id);
+      return table === undefined ? [] : { table, rows };
+    });
+}
+
+/** Buffered writes are validated, encoded and applied in one step, whereas staged ones are only linked. */
+export function hasLongCommit({ origin, writesIfAny: writes }: TransactionState): boolean {
+  return (
+    writes !== undefined &&
+    writes.buffer.items >= thresholds.stagedRowsMin &&
+    writes.points === undefined &&
+    origin.writer !== undefined
+  );
+}
+
+/** Stages the largest tables of a commit that would hold up the node. A table stays buffered if staging could fail the commit. */
+export async function shortenCommit(
+  state: TransactionState,
+  areRowsLocked: boolean,
+): Promise<void> {
+  for (const { table, rows } of bufferedTables(state)) {
+    if (!hasLongCommit(state)) return;
+    const isWanted =
+      state.layers.some(({ collectionId }) => collectionId === table.id) ||
+      (table.namespace !== systemNamespace &&
+        isWorthStaging(state, table, rows) &&
+        !(await sparesSearchIndexes(state, table, rows)));
+    if (isWanted && (await tryLockForCommit(state, table, areRowsLocked)))
+      await stageCollection(state, table, areRowsLocked);
+  }
+}
+
+/** Takes the locks that `stageCollection` needs, and returns whether it would succeed. */
+async function tryLockForCommit(
+  state: TransactionState,
+  table: CollectionInfo,
+  areRowsLocked: boolean,
+): Promise<boolean> {
+  if (areRowsLocked) return await tryLockTable(state, table);
+  for (const id of [table.id, ...referringIds(state.catalog, table)]) {
+    if (!(await tryLockTable(state, { id }))) return false;
+    try {
+      await state.tableLocks.mustBeUnchanged(id);
+    } catch (error) {
+      if (hasCode(error, 'WRITE_CONFLICT')) return false;
+      throw error;
+    }
+  }
+  return true;
 }
 
 /**
@@ -162,13 +213,31 @@ export async function stageCollection(
   try {
     await stage(state, layer, records, entries);
     await stageEvents(state);
+    await keepForSnapshots(state, layer, records, entries);
   } catch (error) {
     // A layer with a part of the writes must never commit.
     layer.close();
     throw error;
   }
-  state.writes.evict(records, entries, layer);
+  state.writes.evict(records, entries);
   if (!areRowsLocked) state.reads.validated?.widen(rangesOfTable(state.deps.keys, collection));
+}
+
+const keptTogether = 1000;
+
+/** Lets the open snapshots keep what they see of writes that are about to leave the buffer. */
+async function keepForSnapshots(
+  state: TransactionState,
+  layer: StagedLayer,
+  records: readonly PendingRecord[],
+  entries: readonly PendingEntry[],
+): Promise<void> {
+  for (let at = 0; at < Math.max(records.length, entries.length); at += keptTogether) {
+    if (state.slice.isOver) await state.slice.pause();
+    const end = at + keptTogether;
+    for (const snapshot of state.statements.snapshots)
+      snapshot.keep(records.slice(at, end), entries.slice(at, end), layer);
+  }
 }
 
 /** Returns the layer for the next writes to a collection, after taking the locks of `stageCollection`. */

@@ -30,7 +30,7 @@ import {
   type TransactionOptions,
   type TransactionSource,
 } from '@themisdb/storage';
-import { withAuditOption, type Catalog } from '@themisdb/catalog';
+import { withAuditOption, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import type { QueryWrite } from '@themisdb/query';
 import { AuthorizedTransaction, withoutAuthorization } from '../access/authorized-transaction.ts';
 import type { Caller } from '../access/caller.ts';
@@ -217,6 +217,10 @@ export class Session implements TransactionSource {
 
   acquirePriority: TransactionSource['acquirePriority'] = (conflicted, ...more) =>
     this.database.store.acquirePriority(withoutAuthorization(conflicted), ...more);
+
+  mayLock(table: CollectionInfo): boolean {
+    return this.privileges.mayLock(this.caller.principal, table);
+  }
 
   /**
    * Wraps a transaction so that it checks the principal's permissions and decrypts the records it reads.

@@ -763,8 +763,9 @@ export interface Payer extends Turns {
   openAccount(kind: AccountKind): Account;
 }
 
-/** Limits the names that a rule resolves to those that the writer may know. */
-export interface WriterSight {
+/** What the writer may know and do, beyond its writes. */
+export interface WriterSight extends Pick<AccessGuard, 'mayLock'> {
+  /** Limits the names that a rule resolves. */
   visibleCatalog(catalog: Catalog): Catalog;
 }
 

@@ -106,7 +106,7 @@ const optionalLockMs = 200;
 
 export async function tryLockTable(
   state: TransactionState,
-  { id }: Pick<CollectionInfo, 'id'>,
+  { id }: CollectionInfo,
 ): Promise<boolean> {
   if (state.options.locksOnlyWrittenRows === true) return false;
   try {
@@ -145,7 +145,7 @@ export function hasLongCommit({ origin, writesIfAny: writes }: TransactionState)
     writes !== undefined &&
     writes.buffer.items >= thresholds.stagedRowsMin &&
     writes.points === undefined &&
-    origin.writer !== undefined
+    origin.sight !== undefined
   );
 }
 
@@ -172,9 +172,12 @@ async function tryLockForCommit(
   table: CollectionInfo,
   areRowsLocked: boolean,
 ): Promise<boolean> {
-  if (areRowsLocked) return await tryLockTable(state, table);
-  for (const id of [table.id, ...referringIds(state.catalog, table)]) {
-    if (!(await tryLockTable(state, { id }))) return false;
+  const ids = [table.id, ...(areRowsLocked ? [] : referringIds(state.catalog, table))];
+  for (const id of ids) {
+    const each = state.catalog.byId(id)!;
+    if (state.origin.sight?.mayLock(each) !== true || !(await tryLockTable(state, each)))
+      return false;
+    if (areRowsLocked) continue;
     try {
       await state.tableLocks.mustBeUnchanged(id);
     } catch (error) {

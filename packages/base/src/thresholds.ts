@@ -7,10 +7,8 @@ export interface Thresholds {
 
   /** The share of its limits at which a transaction begins to stage its writes. */
   readonly stagedShare: number;
-  /** Once a transaction has staged, it does so again at this many buffered items. */
+  /** Once a transaction has staged, it does so again at this many buffered items. Half as many make a commit long. */
   readonly stagedItems: number;
-  /** A commit of this many buffered items stages its large tables first. */
-  readonly committedItemsMax: number;
   /** A statement, a cascade or a commit of this many rows may lock its table, so that it can write runs. */
   readonly stagedRowsMin: number;
   /** An update, a removal or a rewrite decodes all columns of a larger row. */
@@ -199,7 +197,6 @@ export interface Thresholds {
 export const thresholds: Thresholds = {
   stagedShare: 0.4,
   stagedItems: 50_000,
-  committedItemsMax: 20_000,
   stagedRowsMin: 20_000,
   partialRowBytesMax: 256 * 1024,
   copiedInPartsRowsMin: 400_000,

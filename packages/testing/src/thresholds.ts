@@ -89,7 +89,6 @@ const smallValues: Record<keyof Thresholds, readonly [number, ...number[]]> = {
   inlinedElementsMax: [0, 2],
   sharedSizeMin: [2, 6],
   keyResponseBytesMax: [256, 4096],
-  committedItemsMax: [3, 30],
 };
 
 /** Every write is staged, and every load writes sorted runs. */

@@ -62,7 +62,7 @@ describe.each([1, 3])('a large commit on %i shards', (shards) => {
     body: (opened: TestDatabase, sql: TestConnection, other: TestConnection) => Promise<void>,
   ): Promise<void> {
     return withDatabase(
-      { shards, thresholds: { committedItemsMax: 50, stagedRowsMin: 50 } },
+      { shards, thresholds: { stagedItems: 50, stagedRowsMin: 50 } },
       async (opened) => {
         const sql = new TestConnection(opened.open);
         await sql.must('CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (0), (-1)');

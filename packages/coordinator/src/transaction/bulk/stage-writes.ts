@@ -143,7 +143,7 @@ function bufferedTables(state: TransactionState): { table: CollectionInfo; rows:
 export function hasLongCommit({ origin, writesIfAny: writes }: TransactionState): boolean {
   return (
     writes !== undefined &&
-    writes.buffer.items >= thresholds.committedItemsMax &&
+    writes.buffer.items >= thresholds.stagedItems / 2 &&
     writes.points === undefined &&
     origin.sight !== undefined
   );

@@ -77,3 +77,42 @@ test(
     expect(json.rows).toEqual([[21_999, 4999, 'other!', 'kept', '1.50{"a": 19.90}']]);
   },
 );
+
+test(
+  'a connected subscriber gets the removal, and continues after the purge',
+  needs('full effort', effort === 'full'),
+  async () => {
+    const [source, mirror] = [await startTestServer(), await startTestServer()];
+    onTestFinished(() => source.stop());
+    onTestFinished(() => mirror.stop());
+    const sql = async (server: typeof source, query: string): Promise<string> => {
+      const { status, text, json } = await server.send('POST', '/query/sql', { json: { query } });
+      expect(status, text).toBe(200);
+      return String(json.rows);
+    };
+    const untilMirrored = (ids: string): Promise<string> =>
+      until(
+        () => sql(mirror, 'SELECT id FROM people ORDER BY id'),
+        (found) => found === ids,
+        { pauseMs: 100 },
+      );
+    for (const server of [source, mirror])
+      await sql(server, 'CREATE TABLE people (id int PRIMARY KEY)');
+    await sql(
+      source,
+      'CREATE PUBLICATION people FOR TABLE people; INSERT INTO people VALUES (1), (2)',
+    );
+    const connection = `host=127.0.0.1 port=${source.running.port} dbname=postgres user=postgres`;
+    await sql(mirror, `CREATE SUBSCRIPTION mirror CONNECTION '${connection}' PUBLICATION people`);
+    await untilMirrored('1,2');
+
+    const { id } = (
+      await source.send('POST', '/erasures', { json: { collection: 'people', key: '1' } })
+    ).json;
+    const read = () => source.send('GET', `/erasures/${id}`);
+    const { json } = await until(read, (each) => each.json.state === 'done', { pauseMs: 100 });
+    expect(json.receipt.followers).toEqual([{ kind: 'slot', name: 'mirror', is_lagging: false }]);
+    await sql(source, 'INSERT INTO people VALUES (3)');
+    await untilMirrored('2,3');
+  },
+);

@@ -91,6 +91,38 @@ const topics: readonly Topic[] = [
     ],
   },
   {
+    title: 'Embedded, on disk',
+    text: 'CPU time of a young program that uses `open()` and `db.sql` on an issue tracker, with 5,000 rows unless another number is given. PostgreSQL’s time includes its client. Inserts are a fifth of a second apart, and their time includes that of the idle database. Without live queries, a peer reads the changed page once. SQLite is much cheaper throughout. [The cost of a request](internals/request-path.md) explains where the work goes.',
+    cases: [
+      ...(['PostgreSQL', 'PGlite', 'SQLite'] as const).flatMap((peer): Case[] => [
+        ['Read by key', 'embedded', 'read, SQL, 5000 rows', peer],
+        ['A page with two joins', 'embedded', 'page, SQL, 5000 rows', peer],
+        ['Insert', 'embedded', 'insert, SQL, 5000 rows', peer],
+        ['Transaction of three statements', 'embedded', 'transaction, SQL, 5000 rows', peer],
+        ['A row of a batch of 1,000', 'embedded', 'row of a batch, SQL, 5000 rows', peer],
+        ['Start on an existing folder', 'embedded', 'start, SQL, 5000 rows', peer],
+      ]),
+      ['The page with Drizzle', 'embedded', 'page, Drizzle, 5000 rows'],
+      ['100,000 rows: read by key', 'embedded', 'read, SQL, 100000 rows'],
+      ['100,000 rows: the page', 'embedded', 'page, SQL, 100000 rows'],
+      ['100,000 rows: insert', 'embedded', 'insert, SQL, 100000 rows'],
+      [
+        'Insert with 100 live queries of one page',
+        'embedded',
+        'insert with 100 subscribers to one page, SQL, 5000 rows',
+      ],
+    ],
+  },
+  {
+    title: 'One page through each protocol',
+    text: 'CPU time of a server and its client for the same page. PostgreSQL is always asked through `pg`.',
+    cases: ['pg', 'SDK', 'HTTP', 'GraphQL', 'gRPC'].map((name): Case => [
+      name === 'pg' ? '`pg`' : name,
+      'embedded',
+      `page through ${name}`,
+    ]),
+  },
+  {
     title: 'Embedded, in tests',
     text: 'CPU time of [a database in memory](how-to/test.md).',
     cases: [

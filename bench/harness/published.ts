@@ -84,6 +84,36 @@ function atMost(value: number | undefined): Target {
   return value === undefined ? {} : { value };
 }
 
+/** The steps of `embedded`, each with the multiple of PostgreSQL's time that it may take. */
+const embeddedFactors = {
+  start: undefined,
+  'the first reads': undefined,
+  read: 0.8,
+  page: 1,
+  insert: 2.5,
+  transaction: undefined,
+  'row of a batch': 4,
+};
+
+function embeddedCases(): Record<string, Target> {
+  const steps = ['SQL, 5000', 'Drizzle, 5000', 'SQL, 100000', 'Drizzle, 100000'].flatMap((setup) =>
+    Object.entries(embeddedFactors).map(([step, factor]): [string, Target] => [
+      `${step}, ${setup} rows`,
+      factor === undefined ? {} : { ratio: 1 / factor },
+    ]),
+  );
+  return {
+    ...Object.fromEntries(steps),
+    'insert with 100 subscribers to own pages, SQL, 5000 rows': {},
+    'insert with 100 subscribers to one page, SQL, 5000 rows': {},
+    'page through pg': {},
+    'page through SDK': { ratio: 0.5 },
+    'page through HTTP': {},
+    'page through GraphQL': { ratio: 0.5 },
+    'page through gRPC': { ratio: 0.5 },
+  };
+}
+
 /** The results that bench/results/README.md shows, and their targets. */
 export const published: readonly Section[] = [
   {
@@ -194,6 +224,16 @@ export const published: readonly Section[] = [
         'geometric mean, AQL': { ratio: 2 },
         'first runs, AQL': {},
       },
+      selections: {
+        'EXISTS under a limit': {},
+        'two words and a comparison, by rank': {},
+        'nearest of 100 vectors': {},
+        'a day of readings, by hour': {},
+        'offset of 5,000': {},
+        '2,000 rows by their key': {},
+        '20,000 assignments to elements': {},
+        '20,000 prepended elements': {},
+      },
       'test-suite': {
         'first query, empty': {},
         'first query, from an image': {},
@@ -201,6 +241,11 @@ export const published: readonly Section[] = [
       },
       'sql-and-aql': { 'by key': { ratio: 0.91 }, join: { ratio: 0.91 } },
     },
+  },
+  {
+    title: 'Embedded',
+    text: 'CPU time of [a program with its database](../../docs/how-to/embed.md), against PostgreSQL with its client. The stored results also have PGlite and better-sqlite3. The pages through a protocol come from a server.',
+    workloads: { embedded: embeddedCases() },
   },
   {
     title: 'Many rows',
@@ -345,6 +390,9 @@ export const published: readonly Section[] = [
         'names within 2 hops of any vertex': { ratio: 0.83 },
         '2 hops from any vertex, WITH RECURSIVE': { ratio: 0.4 },
         ...underPolicyAndOnShards('3 hops, AQL', '3 hops, traverse()', '3 hops, WITH RECURSIVE'),
+        '3 hops, AQL, under a policy': { ratio: 0.5 },
+        '3 hops, traverse(), under a policy': { ratio: 0.5 },
+        '3 hops, WITH RECURSIVE, under a policy': { ratio: 0.5 },
         'adjacency lists, for a link': {},
       },
       'series-queries': {

@@ -59,6 +59,7 @@ import { policy } from './sql/policy.ts';
 import { bookings } from './sql/bookings.ts';
 import { sqlAndAql } from './sql/sql-and-aql.ts';
 import { dashboards } from './sql/dashboards.ts';
+import { selections } from './sql/selections.ts';
 import { tpch, tpchLarge } from './sql/tpch.ts';
 import { bulk } from './sql/bulk.ts';
 import { wholeTable } from './sql/whole-table.ts';
@@ -107,6 +108,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     tpch,
     tpchLarge,
     dashboards,
+    selections,
     testSuite,
     embedded,
     geo,

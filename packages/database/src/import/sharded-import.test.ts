@@ -148,9 +148,9 @@ test('a batch that commits on some shards only is reported, and needs all its li
   withDatabase({ shards: 4 }, async (database) => {
     const { load, stored } = await setUp(database, {});
     const lines = range(100).map((n) => JSON.stringify({ n }));
-    let packed = 0;
-    const restore = onCommit((commit, { rows }) =>
-      rows !== undefined && packed++ % 4 === 0
+    let commits = 0;
+    const restore = onCommit((commit, { records }) =>
+      records.length > 0 && commits++ % 4 === 0
         ? Promise.reject(themisError('NO_LEADER', { message: 'm' }))
         : commit(),
     );

@@ -1,4 +1,5 @@
 import { isThemisError, retentionNowMs, type Clock } from '@themisdb/base';
+import { isDeepEqual } from '@themisdb/catalog';
 import {
   allNamespaces,
   anonymous,
@@ -177,11 +178,7 @@ export class Users {
     return this.#changeFor(caller, async (change) => {
       const user = mustUser(change, name);
       mustKnowRoles(change, grants);
-      if (grants !== undefined && user.sso !== undefined && user.password === undefined)
-        throw themisError('INVALID_FIELD', {
-          message: `the roles of ${name} follow the groups of single sign-on; change those, or the setting oidc.groups`,
-          details: { path: ['grants'] },
-        });
+      if (grants !== undefined) mustNotFollowGroups(user);
       const passwordEndsMs = user.sql?.hasValidUntil === true ? user.passwordEndsMs : undefined;
       const next = {
         ...user,
@@ -229,6 +226,11 @@ export class Users {
         if (role === before.get(name)) continue;
         // A role that was dropped and created again keeps no password, grant or key.
         const old = change.user(name)?.oid === role?.oid ? change.user(name) : undefined;
+        // A dropped role takes its memberships with it.
+        const kept = before.get(name)?.memberOf.filter((each) => after.has(each));
+        const changesRoles =
+          role?.isSuperuser !== before.get(name)?.isSuperuser || !isDeepEqual(role?.memberOf, kept);
+        if (old !== undefined && role !== undefined && changesRoles) mustNotFollowGroups(old);
         if (role === undefined) await change.remove(mustUser(change, name));
         else await change.put(await this.#recordOf(role, old, isOpen));
         if (old === undefined || role!.password !== undefined)
@@ -666,4 +668,13 @@ async function removeTokens(
   const matching = tokens.filter(matches);
   if (matching.length === 0) return;
   for (const token of new TokenTree(tokens).withDescendants(matching)) await change.remove(token);
+}
+
+/** The next token would silently undo a change of such a user's roles. @throws INVALID_FIELD */
+function mustNotFollowGroups({ name, sso, password }: UserRecord): void {
+  if (sso === undefined || password !== undefined) return;
+  throw themisError('INVALID_FIELD', {
+    message: `the roles of ${name} follow the groups of single sign-on; change those, or the setting oidc.groups`,
+    details: { path: ['grants'] },
+  });
 }

@@ -29,6 +29,8 @@ export const ssoUserName: RegExp = /^[\w-][!-~]{0,254}$/;
 /** These own objects or hold privileges without being users. */
 const reservedName = /^(pg_.*|postgres|public|none|token)$/;
 
+const rememberedMax = 100_000;
+
 export class GroupUsers {
   readonly #state: AuthState;
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -36,6 +38,11 @@ export class GroupUsers {
   readonly #rules: readonly GroupRule[];
   /** The last snapshot in which a token has called for no change. */
   readonly #agreed = new WeakMap<VerifiedToken, AuthSnapshot>();
+  /**
+   * By user, the newest token that this node has seen. The user records only those that have changed its roles, because
+   * a write for each renewed token would be too costly.
+   */
+  readonly #newest = new Map<string, NonNullable<UserRecord['sso']>>();
   /** By user. A page sends many requests with its first token. */
   readonly #updating = new Map<string, Promise<void>>();
 
@@ -91,7 +98,7 @@ export class GroupUsers {
 
   /** Returns the user that a token calls for, unless it is the stored one. */
   #changed(token: VerifiedToken, snapshot: AuthSnapshot): UserRecord | undefined {
-    const { name, person, issuedMs } = token;
+    const { name } = token;
     const old = snapshot.user(name);
     if (old !== undefined && (old.sso === undefined || old.password !== undefined))
       return undefined;
@@ -99,11 +106,8 @@ export class GroupUsers {
       throw unauthenticated(
         `the user ${name} belongs to another subject of the issuer; an administrator can remove it with: themisdb user remove`,
       );
-    const isOutdated = issuedMs < (old?.sso?.issuedMs ?? 0);
-    const given = isOutdated
-      ? old!.sso!.groups
-      : groupsIn(person.claims!, this.#options.groupsClaim);
-    const groups = given.filter((each) => this.#rules.some(({ group }) => group === each));
+    const sso = this.#newestOf(token, old);
+    const groups = sso.groups.filter((each) => this.#isMapped(each));
     const { grants, memberOf: mapped } = rolesOfGroups(this.#rules, groups);
     const isSqlRole = (role: string): boolean =>
       snapshot.user(role) !== undefined && snapshot.user(role)!.sso === undefined;
@@ -126,7 +130,30 @@ export class GroupUsers {
       ...((old?.sql !== undefined || memberOf.length > 0) && {
         sql: { ...(old?.sql ?? plainRole), memberOf },
       }),
-      sso: { subject: token.subject, groups, issuedMs: isOutdated ? old!.sso!.issuedMs : issuedMs },
+      sso: { ...sso, groups },
     };
+  }
+
+  /** Returns the groups of the newest token that is known of a token's subject. */
+  #newestOf(
+    { name, subject, issuedMs, person }: VerifiedToken,
+    stored: UserRecord | undefined,
+  ): NonNullable<UserRecord['sso']> {
+    const claimed = groupsIn(person.claims!, this.#options.groupsClaim);
+    let newest = {
+      subject,
+      issuedMs,
+      groups: claimed.filter((each) => this.#isMapped(each)) as readonly string[],
+    };
+    for (const known of [stored?.sso, this.#newest.get(name)])
+      if (known?.subject === subject && known.issuedMs > newest.issuedMs) newest = known;
+    this.#newest.delete(name);
+    this.#newest.set(name, newest);
+    if (this.#newest.size > rememberedMax) this.#newest.delete(this.#newest.keys().next().value!);
+    return newest;
+  }
+
+  #isMapped(name: string): boolean {
+    return this.#rules.some(({ group }) => group === name);
   }
 }

@@ -31,7 +31,7 @@ async function start(flags: Readonly<Record<string, string>> = {}) {
   };
   const users = async (): Promise<{ name: string }[]> =>
     (await server.send('GET', '/api/admin/users', { headers: root })).json.users;
-  return { server, status, users };
+  return { server, status, users, admin };
 }
 
 const insert = 'INSERT INTO t VALUES (1)';
@@ -84,6 +84,16 @@ test('the newest token decides, also for open connections', async () => {
   expect(await status({ ...before, iat: iat + 3 }, insert)).toBe(200);
 });
 
+test('a token that changes nothing still outdates the earlier ones', async () => {
+  const { status } = await start();
+  const iat = Math.floor(Date.now() / 1000) - 100;
+  expect(await status({ iat, groups: ['staff'] })).toBe(200);
+  expect(await status({ iat: iat + 2, groups: ['staff'] })).toBe(200);
+  expect(await status({ iat: iat + 1, groups: ['staff', 'dba'] }, insert)).toBe(403);
+  expect(await status({ sub: 'ben', iat: iat + 1, groups: [] })).toBe(401);
+  expect(await status({ sub: 'ben', iat, groups: ['dba'] })).toBe(401);
+});
+
 test('groups neither change nor impersonate another user', async () => {
   const { server, status } = await start({ 'oidc.nameClaim': 'login' });
   const json = { name: 'ben', oidc: true, grants: [{ role: 'viewer', namespaces: ['default'] }] };
@@ -98,6 +108,22 @@ test('groups neither change nor impersonate another user', async () => {
     headers: root,
   });
   expect(change.json.error.message).toContain('follow the groups');
+});
+
+test('SQL cannot change the roles that follow groups either', async () => {
+  const { status, admin } = await start();
+  expect(await status({ groups: ['staff', 'nurses'] }, insert)).toBe(200);
+  await admin.query('CREATE ROLE other');
+  for (const statement of [
+    'REVOKE nurse FROM anna',
+    'GRANT other TO anna',
+    'ALTER ROLE anna SUPERUSER',
+  ])
+    await expect(admin.query(statement)).rejects.toThrow('follow the groups');
+  expect(
+    await status({ groups: ['staff', 'nurses'] }, `ALTER ROLE anna PASSWORD 'zu9 Tq4 xw1'`),
+  ).toBe(403);
+  await admin.query('ALTER ROLE anna NOLOGIN; REVOKE ALL ON t FROM nurse; DROP ROLE nurse');
 });
 
 test('the claim can be nested', async () => {

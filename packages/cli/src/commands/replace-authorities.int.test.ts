@@ -1,4 +1,12 @@
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, appendFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  appendFileSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { silentLog } from '@themisdb/base';
@@ -63,7 +71,7 @@ test.skipIf(process.platform === 'win32')(
     expect((await run(['topology'], '', { THEMIS_CERTS: join(root, 'admin') })).err).toContain(
       'the key of admin needs a passphrase',
     );
-    const copy = `cp $NODE_FOLDER/*.crt $NODE_FOLDER/*.key ${root}/node$NODE`;
+    const copy = `mkdir -p ${root}/node$NODE && cp $NODE_FOLDER/*.crt $NODE_FOLDER/*.key ${root}/node$NODE`;
     const round = (n: number, command: string, input = '') =>
       run(['replace-authorities', shop, '--round', String(n), '--copy', command], input, variables);
     const finish = async (n: number, input = '') => {
@@ -72,9 +80,20 @@ test.skipIf(process.platform === 'win32')(
         .toBe(0);
     };
 
+    expect((await round(2, copy)).err).toContain('run round 1 first');
+    expect((await round(3, 'true')).out).toContain('begin with round 1');
+    const notes = readFileSync(join(shop, 'cluster-notes'), 'utf8');
+    const { nodes, ...others } = JSON.parse(notes) as { nodes: unknown[] };
+    writeFileSync(join(shop, 'cluster-notes'), JSON.stringify({ ...others, nodes: [nodes[0]] }));
+    expect((await round(3, 'true')).err).toContain(
+      'node 2 has not finished round 2: it is missing',
+    );
+    writeFileSync(join(shop, 'cluster-notes'), notes);
+    // This node is no member.
+    await run(['secure', '--in', shop, '--add', '127.0.0.1:9003'], 'old', variables);
     rmSync(join(shop, 'ca'), { recursive: true });
     expect((await round(2, copy)).err).toContain('run round 1 first');
-    const first = await round(1, `[ $NODE = 2 ] || ${copy}`);
+    const first = await round(1, `[ $NODE = 2 ] || (${copy})`);
     expect([first.code, first.out]).toEqual([
       3,
       expect.stringContaining('node 2   does not trust the new authorities yet'),
@@ -92,6 +111,7 @@ test.skipIf(process.platform === 'win32')(
     expect(readFileSync(join(shop, 'reports/client.crt'), 'utf8')).not.toBe(before);
     expect(await isAccepted(join(root, 'admin'))).toBe(true);
     await finish(3);
+    expect([shop, root].map((each) => existsSync(join(each, 'node3')))).toEqual([true, false]);
     expect([await isAccepted(join(root, 'admin')), await isAccepted(join(shop, 'admin'))]).toEqual([
       false,
       true,

@@ -70,6 +70,11 @@ Example:
         );
         terminal.stdout.write(`Passphrase of the new authorities, shown once:   ${passphrase}\n`);
       }
+      const hasBegun = replacement.hasBegun;
+      if (round === 2 && !hasBegun)
+        throw themisError('CONFIG_INVALID', {
+          message: `${path} has no new authorities; run round 1 first`,
+        });
       if (round > 1) await mustHaveFinished(replacement, (round - 1) as Round, terminal);
       if (round === 2 && replacement.needsCertificates) {
         const passphrase = await ask(terminal, 'Passphrase of the new authorities: ', {
@@ -78,7 +83,7 @@ Example:
         replacement.reissue(passphrase.trim());
       }
       replacement.writeTrust(round);
-      if (copy !== undefined) copyToNodes(replacement, copy, terminal);
+      if (copy !== undefined) await copyToNodes(replacement, copy, terminal);
       let states = await statesOf(replacement, round, terminal);
       for (let poll = 0; poll < reload.polls && states.some(({ lack }) => lack); poll++) {
         await sleep(reload.pollMs);
@@ -89,7 +94,7 @@ Example:
       for (const { node } of replacement.routers)
         terminal.stdout.write(`  node ${node}   is a router, and cannot be checked\n`);
       if (states.every(({ lack }) => lack === undefined))
-        return void terminal.stdout.write(nextSteps[round]);
+        return void terminal.stdout.write(hasBegun ? nextSteps[round] : withoutReplacement);
       terminal.stdout.write(
         `Copy the .crt and .key files of ${path}/nodeN to those nodes, and run this round again.\n`,
       );
@@ -103,6 +108,10 @@ const nextSteps: Readonly<Record<Round, string>> = {
   3: 'The old authorities are no longer trusted. Give every client its new root.crt.\n',
 };
 
+/** The folder does not tell a repeated third round from one that nothing has preceded. */
+const withoutReplacement =
+  'All nodes trust only the authorities that the folder has now. To replace those, begin with round 1.\n';
+
 async function mustHaveFinished(
   replacement: AuthorityReplacement,
   round: Round,
@@ -115,13 +124,22 @@ async function mustHaveFinished(
   });
 }
 
-/** A node for which the command fails is reported as late. */
-function copyToNodes(
-  { path, nodes }: AuthorityReplacement,
+/**
+ * A node for which the command fails is reported as late. One that has left the cluster gets nothing, because its machine may
+ * be in other hands.
+ */
+async function copyToNodes(
+  replacement: AuthorityReplacement,
   copy: string,
-  { variables, stderr }: Terminal,
-): void {
-  for (const { node, host } of nodes) {
+  terminal: Terminal,
+): Promise<void> {
+  const { path, nodes, routers } = replacement;
+  const { variables, stderr } = terminal;
+  const receivers = [
+    ...(await membersOf(replacement, terminal)),
+    ...routers.map(({ node }) => node),
+  ];
+  for (const { node, host } of nodes.filter((each) => receivers.includes(each.node))) {
     const env = {
       ...variables,
       NODE: String(node),
@@ -141,20 +159,31 @@ interface Listed {
   }[];
 }
 
+function asOperator({ path }: AuthorityReplacement, terminal: Terminal): Terminal {
+  return { ...terminal, variables: { THEMIS_CERTS: join(path, 'admin'), ...terminal.variables } };
+}
+
+async function membersOf(replacement: AuthorityReplacement, terminal: Terminal): Promise<number[]> {
+  const any = connect({}, asOperator(replacement, terminal));
+  const { nodes } = await topologyOf(any).finally(() => void any.close());
+  return nodes.map(({ id }) => id);
+}
+
 /** Asks each node of the cluster for the certificates that it has loaded. */
 async function statesOf(
   replacement: AuthorityReplacement,
   round: Round,
   given: Terminal,
 ): Promise<NodeState[]> {
-  const variables = { THEMIS_CERTS: join(replacement.path, 'admin'), ...given.variables };
-  const terminal = { ...given, variables };
-  const any = connect({}, terminal);
-  const { nodes: members } = await topologyOf(any).finally(() => void any.close());
-  const nodes = replacement.nodes.filter(({ node }) => members.some(({ id }) => id === node));
+  const terminal = asOperator(replacement, given);
   return await Promise.all(
-    nodes.map(async (place) => {
-      const { node } = place;
+    (await membersOf(replacement, given)).map(async (node) => {
+      const place = replacement.nodes.find((each) => each.node === node);
+      if (place === undefined)
+        return {
+          node,
+          lack: `is missing from ${replacement.path}; use the folder that has added it`,
+        };
       const client = connect({ url: urlOfPlace(place) }, terminal);
       try {
         const { certificates } = await client.request<Listed>('GET', '/api/admin/pki/certificates');

@@ -13,7 +13,7 @@ import {
 } from '@themisdb/server';
 import { connect } from '../connection.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
-import { parseTime } from '../time.ts';
+import { parseEndTime, parseTime } from '../time.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 import { dataStream } from '../clean-output.ts';
@@ -65,7 +65,7 @@ export const setupAudit: Setup = (command, terminal, fail) => {
       'only entries from this time on, such as 2026-12-17T18:00:00Z',
       parseTime,
     )
-    .option('--until <time>', 'only entries up to this time', parseTime)
+    .option('--until <time>', 'only entries up to this time', parseEndTime)
     .addHelpText(
       'after',
       `
@@ -106,9 +106,14 @@ Examples:
           );
         if (action === 'show') {
           const filter = condition && (await filterOf(flags, clients[0]!));
-          for await (const line of oldestFirst(logs, onGap))
-            if (filter === undefined || passes(line, filter))
-              dataStream(terminal).write(`${line}\n`);
+          let hasMatch = filter === undefined;
+          for await (const line of oldestFirst(logs, onGap)) {
+            if (filter !== undefined && !passes(line, filter)) continue;
+            hasMatch = true;
+            dataStream(terminal).write(`${line}\n`);
+          }
+          if (!hasMatch)
+            terminal.stderr.write('No entry meets these conditions. Names must match exactly.\n');
         } else if ((await verify(logs, terminal)) !== exitCodes.ok) fail(exitCodes.failed);
       } finally {
         for (const client of clients) await client.close();
@@ -118,7 +123,7 @@ Examples:
 
 async function filterOf(flags: Flags, client: ThemisClient): Promise<AuditFilter> {
   const { event, user, namespace, table, row, since: sinceMs, until: untilMs } = flags;
-  const filter = { event, user, namespace, table, sinceMs, untilMs };
+  const filter = { event: event?.toUpperCase(), user, namespace, table, sinceMs, untilMs };
   if (row === undefined) return filter;
   const path = `/api/admin/audit/row-hashes?${new URLSearchParams({ namespace: namespace!, row })}`;
   return { ...filter, rowHashes: (await client.request<{ hashes: string[] }>('GET', path)).hashes };

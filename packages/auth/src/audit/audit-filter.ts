@@ -16,10 +16,11 @@ export interface AuditFilter {
 export function matchesFilter(entry: AuditEntry, filter: AuditFilter): boolean {
   const { event, user, namespace, table, rowHashes, sinceMs, untilMs } = filter;
   const change = entry['change'] as Readonly<Record<string, unknown>> | undefined;
+  const tables = [entry['table'] ?? change?.['collection'], entry['partition_of']].flat();
   return (
     (event === undefined || entry.event === event) &&
     (namespace === undefined || (change?.['namespace'] ?? entry['namespace']) === namespace) &&
-    (table === undefined || (entry['table'] ?? change?.['collection']) === table) &&
+    (table === undefined || tables.includes(table)) &&
     (user === undefined || isBy(entry, user)) &&
     (sinceMs === undefined || Date.parse(entry.time) >= sinceMs) &&
     (untilMs === undefined || Date.parse(entry.time) <= untilMs) &&

@@ -8,7 +8,13 @@
  */
 import { hash } from 'node:crypto';
 import { isThemisError, Serial, TimeSlice, type Env, type TimerHandle } from '@themisdb/base';
-import { isAudited, shownNameOf, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import {
+  isAudited,
+  parentOf,
+  shownNameOf,
+  type Catalog,
+  type CollectionInfo,
+} from '@themisdb/catalog';
 import {
   backgroundWorker,
   nameOf,
@@ -19,6 +25,7 @@ import {
 } from '@themisdb/database';
 import { uuidNamespaceOf, uuidOfPlainKey, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
+import { keyOfPrimaryKey } from '@themisdb/storage';
 import type { AuthState } from '../state/auth-state.ts';
 import type { AuditDetails, AuditTrail } from './audit-log.ts';
 
@@ -46,6 +53,14 @@ export interface RowAuditDeps {
 const hashOfRow = (key: string, row: Uuid): string =>
   hash('sha256', key + row, 'base64url').slice(0, 16);
 
+/** A search for a table must find the reads of its partitions, whichever of them the reader has named. */
+function partitionFactsOf(table: CollectionInfo, catalog: Catalog): AuditDetails {
+  const ancestors: string[] = [];
+  for (let each = parentOf(table, catalog); each !== undefined; each = parentOf(each, catalog))
+    ancestors.push(shownNameOf(each));
+  return ancestors.length === 0 ? {} : { partition_of: ancestors };
+}
+
 export class RowAudit implements ReadAudit {
   readonly #deps: RowAuditDeps;
   readonly #writes = new Serial();
@@ -70,7 +85,8 @@ export class RowAudit implements ReadAudit {
         who,
         ...(person?.startsWith('"') === true && { person: JSON.parse(person) as string }),
         namespace: table.namespace,
-        table: shownNameOf(table.use?.parent ?? table),
+        table: shownNameOf(table),
+        ...partitionFactsOf(table, this.#deps.catalog()),
       };
       this.#groups.set(id, (found = { facts, rows: new Set() }));
       this.#schedule();
@@ -89,13 +105,16 @@ export class RowAudit implements ReadAudit {
     };
   }
 
-  /** Returns the hashes under which a row can appear. Its uuid depends on whether its table has a shard key. */
+  /**
+   * Returns the hashes under which a row can appear. Its uuid depends on whether its table has a shard key.
+   * @param key Its `_key`, or a primary key of one column, which is its `_key` unless it is an unusual text.
+   */
   async hashesOf(namespace: string, key: string): Promise<string[]> {
     const uuidNamespace = uuidNamespaceOf(namespace);
-    const uuids = [
-      uuidOfPlainKey(uuidNamespace, key),
-      uuidOfKey({ uuidNamespace, shardKey: '' }, key),
-    ];
+    const uuids = [...new Set([key, keyOfPrimaryKey([key], -1)!])].flatMap((each) => [
+      uuidOfPlainKey(uuidNamespace, each),
+      uuidOfKey({ uuidNamespace, shardKey: '' }, each),
+    ]);
     const secret = await this.#deps.access.auditKey();
     return uuids.map((uuid) => hashOfRow(secret, uuid));
   }

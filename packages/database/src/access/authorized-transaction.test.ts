@@ -63,7 +63,10 @@ const authority = (principal: Principal, authorizer: Authorizer): Authority => (
     () => ({ has: () => false, find: () => undefined }) as never,
   ),
   runPolicy: () => expect.unreachable(),
-  database: { diskLimits: { mustHaveRoom() {} }, store: { statistics: {} as never } },
+  database: {
+    diskLimits: { mustHaveRoom() {}, mustFitLoad() {} },
+    store: { statistics: {} as never },
+  },
 });
 
 const wrappers = {

@@ -49,7 +49,7 @@ export interface Authority {
   readonly runPolicy: PolicyRunner;
   readonly database: {
     readonly store: Pick<Store, 'statistics'>;
-    readonly diskLimits: Pick<DiskLimits, 'mustHaveRoom'>;
+    readonly diskLimits: Pick<DiskLimits, 'mustHaveRoom' | 'mustFitLoad'>;
     readonly readAudit?: ReadAudit | undefined;
   };
 }
@@ -338,9 +338,12 @@ export class AuthorizedTransaction
     return trail === undefined ? reader : new AuditedReader(reader, trail);
   }
 
-  /** What a policy reads does not reach its caller. */
+  /**
+   * A policy reads its own table without privileges, also the rows that it hides. Whatever else it reads can reach its
+   * caller, through an error or a function.
+   */
   #trailOf(table: CollectionInfo): ReadTrail | undefined {
-    if ((this.#frame?.conditions.length ?? 0) > 0) return undefined;
+    if ((this.#frame?.conditions.length ?? 0) > 0 && table.use?.privileges === '') return undefined;
     return this.#authority.database.readAudit?.open(this.principal, table);
   }
 
@@ -354,6 +357,7 @@ export class AuthorizedTransaction
     return new AuthorizedWriter(table, this.inner.writer(entryOf(table)), {
       check: (privileges, given) => this.#check(table, privileges, given),
       mustHaveRoom: () => this.#authority.database.diskLimits.mustHaveRoom(this),
+      mustFitLoad: (bytes) => this.#authority.database.diskLimits.mustFitLoad(this, bytes),
       trail: () => this.#trailOf(table),
       mayLock: () => this.mayLock(entryOf(table)),
       redact: (error) => this.#redactWrite(error, table),

@@ -42,6 +42,7 @@ export interface TableGuard {
   check(privileges: string, given: readonly ValueObject[] | undefined): RowFilter | undefined;
   /** Precedes each write other than a removal. See `DiskLimits`. */
   mustHaveRoom(): void;
+  mustFitLoad(bytes: number): void;
   /** Undefined unless the table is audited. */
   trail(): ReadTrail | undefined;
   /** See `AccessGuard.mayLock`. */
@@ -106,7 +107,13 @@ export class AuthorizedWriter implements TableWriter {
 
   beginLoad(options?: LoadOptions): RowLoader {
     const writer = this.#checkLoad() ?? this.#inner;
-    return this.#redactingFinish(writer.beginLoad({ ...options, mayLock: this.#guard.mayLock() }));
+    return this.#redactingFinish(
+      writer.beginLoad({
+        ...options,
+        mayLock: this.#guard.mayLock(),
+        checkSize: (bytes) => this.#guard.mustFitLoad(bytes),
+      }),
+    );
   }
 
   async tryBeginChange(options: ChangerOptions): Promise<Changer | undefined> {
@@ -184,7 +191,11 @@ export class AuthorizedWriter implements TableWriter {
 
   removePoints(points: readonly Value[]): Promise<(WriteResult | RefusedRow)[]> {
     this.#check(privilege.delete, undefined);
-    return this.#inner.removePoints(points);
+    const trail = this.#guard.trail();
+    return this.#inner.removePoints(points).then((results) => {
+      for (const each of results) if (!('error' in each)) trail?.add(each.uuid);
+      return results;
+    });
   }
 
   /** As in PostgreSQL, locking a row requires the permission to write it. */

@@ -109,8 +109,11 @@ test('every entry point is recorded', async () => {
   ).toEqual(['3']);
   await client.end();
   const { lines } = (await as('root')('GET /api/admin/audit')).json;
-  for (const entry of lines.map((line: string) => JSON.parse(line) as { event: string }))
-    if (entry.event === 'ROWS_READ')
+  for (const entry of lines.map(
+    (line: string) => JSON.parse(line) as { event: string; who: string },
+  ))
+    // The administrator has built the indexes, which reads all rows.
+    if (entry.event === 'ROWS_READ' && entry.who !== 'user root')
       expect(JSON.stringify(entry)).toMatch(
         /"table":"patients","rows":\[("[\w-]{16}",?)+\],"previous"/,
       );
@@ -125,6 +128,40 @@ test('a row that a policy hides is not listed', async () => {
   expect(
     await readBy('viewer', () => sql('viewer', 'SELECT * FROM notes'), ['1', '2'], 'notes'),
   ).toEqual(['1']);
+});
+
+test('a policy is no way around the audit', async () => {
+  await sql(
+    'owner',
+    `CREATE TABLE guesses (name text); INSERT INTO guesses VALUES ('Ada'), ('Ben');
+    ALTER TABLE guesses ENABLE ROW LEVEL SECURITY;
+    CREATE POLICY peek ON guesses USING (name = (SELECT p.name FROM patients p WHERE id = 2))`,
+  );
+  expect(await readBy('viewer', () => sql('viewer', 'TABLE guesses'))).toEqual(['2']);
+});
+
+test.each([
+  'CREATE INDEX ON patients ((name::int))',
+  'CREATE INDEX CONCURRENTLY ON patients ((name::int))',
+  'ALTER TABLE patients ADD CHECK (name::int > 0)',
+  'ALTER TABLE patients ALTER ward TYPE int USING name::int',
+])('the error of %s quotes a row, so it counts as a read', async (query) => {
+  const attempt = async () =>
+    expect((await as('owner')('POST /query/sql', { query })).text).toMatch(/Ada|Ben|Cleo/);
+  expect(await readBy('owner', attempt)).toEqual(['1', '2', '3']);
+});
+
+test('a row is found by a long primary key, and a removed point counts as read', async () => {
+  const key = 'Ärztin '.repeat(8);
+  await sql(
+    'root',
+    `CREATE TABLE staff (name text PRIMARY KEY) WITH (audit); INSERT INTO staff VALUES ('${key}');
+    CREATE TABLE pulse () USING timeseries WITH (audit); INSERT INTO pulse (time, value) VALUES ('2024-01-01', 60)`,
+  );
+  const keys = [encodeURIComponent(key)];
+  expect(await readBy('viewer', () => sql('viewer', 'TABLE staff'), keys, 'staff')).toEqual(keys);
+  const remove = () => aql('editor', `REMOVE { time: '2024-01-01' } IN pulse RETURN OLD`);
+  expect(await readBy('editor', remove, ['{}'], 'pulse')).toEqual(['{}']);
 });
 
 test('documents, edges, partitions and large reads are recorded', async () => {
@@ -144,14 +181,11 @@ test('documents, edges, partitions and large reads are recorded', async () => {
   const traverse = () => aql('viewer', `FOR v IN 1 OUTBOUND 'docs/1' knows RETURN v`);
   expect(await readBy('viewer', traverse, ['1', '2'], 'knows')).toEqual(['1']);
   expect(await readBy('viewer', traverse, ['2', '3'], 'docs')).toEqual(['3']);
-  expect(
-    await readBy(
-      'viewer',
-      () => sql('viewer', 'SELECT * FROM low WHERE id = 2'),
-      ['1', '2'],
-      'low',
-    ),
-  ).toEqual(['2']);
+  for (const named of ['low', 'parts']) {
+    const read = () => sql('viewer', `SELECT * FROM ${named} WHERE id = 2`);
+    for (const searched of ['low', 'parts'])
+      expect(await readBy('viewer', read, ['1', '2'], searched)).toEqual(['2']);
+  }
   expect(
     (await as('owner')('POST /query/sql', { query: 'ALTER TABLE parts DETACH PARTITION low' }))
       .status,

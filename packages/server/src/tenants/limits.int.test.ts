@@ -176,6 +176,8 @@ test('a tenant over its disk_limit can only read and delete', async () => {
     'UPDATE t SET note = note || note',
     'CREATE TABLE copy AS SELECT * FROM t',
     'CREATE INDEX ON t (note)',
+    'ALTER TABLE t ADD UNIQUE (note)',
+    'ALTER TABLE t ADD filler text DEFAULT md5(random()::text)',
     'DO $$ BEGIN INSERT INTO t VALUES (0); END $$',
   ])
     expect([statement, await outcomeOf(owner.query(statement))]).toEqual([statement, '53100']);
@@ -198,6 +200,15 @@ test('a tenant over its disk_limit can only read and delete', async () => {
   expect((await owner.query('SELECT id FROM t WHERE id = 2 FOR UPDATE')).rowCount).toBe(1);
   await owner.query('DELETE FROM t WHERE id <= 1900');
   await expect.poll(() => outcomeOf(owner.query('INSERT INTO t VALUES (0)')), patiently).toBe('ok');
+}, 120_000);
+
+test('one load cannot go far beyond the disk_limit', async () => {
+  const { root, owner } = await start();
+  await root.query(`ALTER DATABASE own disk_limit '100kB'`);
+  const rows = `SELECT i, md5(i::text) FROM generate_series(1, 1000000000) i`;
+  for (const statement of [`INSERT INTO t ${rows}`, `CREATE TABLE copy AS ${rows}`])
+    expect(await outcomeOf(owner.query(statement))).toBe('53100');
+  await owner.query(`INSERT INTO t ${rows} LIMIT 1000`);
 }, 120_000);
 
 test('an embedded database obeys disk_limit', async () => {

@@ -46,6 +46,8 @@ export interface LoadOptions {
   readonly avoidsLock?: boolean | undefined;
   /** False for a caller whom LOCK TABLE would refuse. The table is then locked only for rows that outgrow the write buffer. */
   readonly mayLock?: boolean | undefined;
+  /** Is called from time to time with the size of the rows so far, and throws to end the load. */
+  readonly checkSize?: ((bytes: number) => void) | undefined;
   /** The columns of `addFields`. */
   readonly columns?: readonly TextColumn[] | undefined;
   /** The longest wait for the table's other writers, after which `finish` fails with 55P03. If set, a shard that is down soon gives NO_LEADER. */

@@ -110,6 +110,7 @@ export class BulkLoader implements RowLoader {
   /** Whether the write buffer has room for the rows. */
   #fits = false;
   #count = 0;
+  #bytes = 0;
   #sinceBreath = 0;
 
   constructor(host: Host, collection: CollectionInfo, options: LoadOptions) {
@@ -334,7 +335,9 @@ export class BulkLoader implements RowLoader {
     records.out.u32(line);
     records.endEntry(ownerBytes);
     this.#count++;
+    this.#bytes += records.out.length - start;
     if ((this.#sinceBreath += records.out.length - start) < breathBytes) return undefined;
+    this.#options.checkSize?.(this.#bytes);
     this.#sinceBreath = 0;
     return this.#rows.breathe();
   }

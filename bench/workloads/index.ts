@@ -44,6 +44,7 @@ import { idle } from './operations/idle.ts';
 import { shardMemory } from './operations/shard-memory.ts';
 import { memory } from './operations/memory.ts';
 import { restart } from './operations/restart.ts';
+import { protectionCost } from './security/protection-cost.ts';
 import { securityCost } from './security/cost.ts';
 import { securityDrills } from './security/drills.ts';
 import { hostilePerson } from './security/hostile-person.ts';
@@ -151,6 +152,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     memory,
     restart,
     securityCost,
+    protectionCost,
     securityDrills,
     hostilePerson,
     channelCost,

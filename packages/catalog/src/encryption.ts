@@ -1,5 +1,6 @@
 import { searchesOf, tokenNames, type EncryptedSearch } from '@themisdb/protocol';
-import type { AttributePath, CollectionSpec, IndexInfo } from './catalog.ts';
+import { parseAttributePath } from './attribute-path.ts';
+import type { AttributePath, CollectionSpec, IndexInfo, IndexSpec } from './catalog.ts';
 
 type Declared = Pick<CollectionSpec, 'encryption'>;
 
@@ -18,6 +19,20 @@ export function encryptionOf(
 export function hasServerKeys({ encryption }: Declared): boolean {
   return encryption !== undefined && encryption.keys !== 'client';
 }
+
+/** Whether a text, vector or geo index covers an attribute that the server encrypts. */
+export function isEncryptedSearchIndex(
+  collection: Declared,
+  { type, fields }: Pick<IndexSpec, 'type' | 'fields'>,
+): boolean {
+  return (
+    hasServerKeys(collection) &&
+    searchIndexTypes.includes(type) &&
+    fields.some((field) => encryptionOf(collection, parseAttributePath(field).steps[0] ?? ''))
+  );
+}
+
+const searchIndexTypes: readonly string[] = ['text', 'vector', 'geo'];
 
 export interface IndexedTokens {
   readonly attribute: string;
@@ -44,8 +59,9 @@ export function tokensAt(
  */
 export function declaredFields(
   collection: Declared,
-  { fields, paths }: IndexInfo,
+  { type, fields, paths }: IndexInfo,
 ): readonly string[] {
+  if (searchIndexTypes.includes(type)) return fields;
   return fields.map((field, n) => {
     const attribute = paths[n]?.steps[0];
     return attribute !== undefined && encryptionOf(collection, attribute) ? attribute : field;

@@ -43,6 +43,7 @@ export {
   encryptionOf,
   hasServerKeys,
   type IndexedTokens,
+  isEncryptedSearchIndex,
   tokensAt,
 } from './encryption.ts';
 export {

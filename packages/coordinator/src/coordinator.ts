@@ -617,7 +617,7 @@ export class Coordinator implements Store, ChangeFeed {
     schemaCommitter: SchemaCommitter,
   ): TransactionDeps {
     const catalogStore = this.#first;
-    const { env, keys, limits, indexKinds, encoderOf, rulesOf } = catalogStore.context;
+    const { env, keys, limits, indexKinds, encoderOf, rulesOf, cipher } = catalogStore.context;
     const { firstReplica } = this.#options;
     const shards = this.#shards;
     const counts = this.lockCounts;
@@ -627,6 +627,7 @@ export class Coordinator implements Store, ChangeFeed {
       limits,
       encoderOf,
       rulesOf,
+      cipher,
       shards,
       replicas: this.#replicas,
       catalogShard: catalogStore.context,
@@ -637,7 +638,7 @@ export class Coordinator implements Store, ChangeFeed {
       keys,
       places: this.#places,
       views: new OpenViews(this.#viewDeps),
-      indexReader: new DistributedReader({ indexKinds, keys }),
+      indexReader: new DistributedReader({ indexKinds, keys, cipher }),
       fragments: this.fragments,
       keyMaker: new KeyMaker(env.random),
       arena: new BodyArena(limits),

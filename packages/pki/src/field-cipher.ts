@@ -58,22 +58,32 @@ export class FieldCipher {
   }
 
   /** Whether a ciphertext was encrypted with a key other than the newest. */
-  isStale(encrypted: string): boolean {
-    return Buffer.from(encrypted.slice(0, 4), 'base64url')[0] !== this.#keys.length;
+  isStale(encrypted: string | Uint8Array): boolean {
+    const [version] =
+      typeof encrypted === 'string' ? Buffer.from(encrypted.slice(0, 4), 'base64url') : encrypted;
+    return version !== this.#keys.length;
   }
 
-  /** Returns the key version, nonce, ciphertext and authentication tag, encoded as base64url. */
+  /** Returns the result of `encryptBytes` as base64url. */
   encrypt(location: FieldLocation, text: Uint8Array): string {
+    return this.encryptBytes(location, text).toString('base64url');
+  }
+
+  /** Returns the key version, nonce, ciphertext and authentication tag. */
+  encryptBytes(location: FieldLocation, text: Uint8Array): Buffer {
     const version = this.#keys.length;
     const nonce = nextNonce();
     const key = this.#key(version, 'data', location.collection);
     const sealed = encrypt(key, nonce, { text, context: contextOf(location) });
-    return Buffer.concat([Uint8Array.of(version), nonce, sealed]).toString('base64url');
+    return Buffer.concat([Uint8Array.of(version), nonce, sealed]);
   }
 
   /** Returns undefined if no available key decrypts the value for this location. */
   decrypt(location: FieldLocation, encrypted: string): Uint8Array | undefined {
-    const bytes = Buffer.from(encrypted, 'base64url');
+    return this.decryptBytes(location, Buffer.from(encrypted, 'base64url'));
+  }
+
+  decryptBytes(location: FieldLocation, bytes: Uint8Array): Uint8Array | undefined {
     const version = bytes[0] ?? 0;
     if (bytes.length < 1 + nonceBytes + tagBytes || version < 1 || version > this.#keys.length)
       return undefined;

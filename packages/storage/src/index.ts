@@ -1,4 +1,5 @@
 export type * from './contract/command-log.ts';
+export type { StoreCipher } from './contract/cipher.ts';
 export * from './contract/constraints.ts';
 export type * from './contract/id-source.ts';
 export type * from './contract/index-kind.ts';
@@ -77,6 +78,8 @@ export { isRetention, oldestKept } from './series/retention.ts';
 export { positionOf } from './series/points.ts';
 export { addPoints, addTotals, emptyTotals, counterIncrease } from './series/totals.ts';
 export { ProjectedRecord } from './index/segments/projected-record.ts';
+export { DecryptedRecord, type Decrypter } from './format/decrypted-record.ts';
+export { ciphertextOf, decryptPoints } from './series/block.ts';
 export { PointRecord, type SeriesOfPoints } from './series/point-record.ts';
 export { decodeOwned, encodeOwned, withoutRange, wholeRing } from './format/owned-ranges.ts';
 

@@ -7,6 +7,7 @@ import { IndexKinds } from './catalog/index-kinds.ts';
 import { cachedRules } from './catalog/rules.ts';
 import { StoredIds } from './catalog/stored-ids.ts';
 import { ChangeLog, lastChange } from './changes/change-log.ts';
+import { withoutKeys, type StoreCipher } from './contract/cipher.ts';
 import type { StateMachine } from './contract/command-log.ts';
 import type { IndexKind } from './contract/index-kind.ts';
 import type { IndexOwner } from './contract/index-owner.ts';
@@ -51,6 +52,8 @@ export interface OpenMachineOptions {
   /** The shard's number (u32), which prefixes every key and identifies its group in the log. Default 1. */
   readonly shard?: number | undefined;
   readonly rules?: RulesFactory | undefined;
+  /** Default: encrypted series and search indexes can be stored, but not read. */
+  readonly cipher?: StoreCipher | undefined;
   /** The index kinds available in addition to `persistent`. */
   readonly indexKinds?: readonly IndexKind[] | undefined;
   /** The ring ranges that the shard owned when the database was created. Default: the whole ring. */
@@ -134,7 +137,7 @@ function makeContext(
     readonly recovered: Recovered;
   },
 ): StoreContext {
-  const { env, engine, initialRanges = wholeRing, owner } = options;
+  const { env, engine, initialRanges = wholeRing, owner, cipher = withoutKeys } = options;
   const { keys, recovered } = parts;
   const { applied, catalog, counters, membership } = recovered;
   const clock = new HybridClock(env.clock, () =>
@@ -163,6 +166,7 @@ function makeContext(
   } = {
     env,
     engine,
+    cipher,
     isMirror: owner !== undefined,
     keys,
     clock,
@@ -198,6 +202,7 @@ function makeContext(
       env,
       engine,
       owner,
+      cipher,
       keys,
       views,
       counters,

@@ -1,4 +1,4 @@
-import { themisError, type PolicyDefinition } from '@themisdb/protocol';
+import { themisError, type PolicyDefinition, type Uuid } from '@themisdb/protocol';
 import { shardName } from '@themisdb/sharding';
 import type { ValueObject } from '@themisdb/base';
 import type {
@@ -26,10 +26,12 @@ import type {
  * A part may be divided into pieces, each with its own `$end` line. It is restored by concatenating them.
  * A part or a piece without the `$end` line is truncated.
  */
-export const backupFormat = 3;
+export const backupFormat = 4;
+/** Format 3 has neither encrypted points nor encrypted vectors in binary form. */
+export const oldestBackupFormat = 3;
 
 export interface BackupHead {
-  readonly format: typeof backupFormat;
+  readonly format: number;
   readonly kind: 'full' | 'changes';
   /**
    * Resume tokens of the change log. The part contains the changes after `from`, up to and including
@@ -117,8 +119,10 @@ export type BackedUpChange = { readonly id: number; readonly version: string } &
 export interface BackedUpPoints {
   readonly tags: ValueObject;
   readonly times: readonly number[];
-  /** Null removes a point. */
+  /** Null removes a point. It is empty if they are encrypted. */
   readonly values: readonly (number | null)[];
+  /** The stored block as base64, and the uuid of the series to which its encryption is bound. */
+  readonly encrypted?: { readonly series: Uuid; readonly block: string };
 }
 
 export interface BackupEnd {

@@ -1,4 +1,4 @@
-import { limitsOf } from '@themisdb/catalog';
+import { hasAuditOption, limitsOf } from '@themisdb/catalog';
 import { KeyManager } from '@themisdb/database';
 import { testRootKeys, withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { tokensEnd } from '@themisdb/sharding';
@@ -370,6 +370,8 @@ test('a namespace is replaced in one commit, or not at all', () =>
       'INSERT INTO a DEFAULT VALUES',
       'CREATE TABLE later (a int REFERENCES a)',
       'ALTER DATABASE postgres request_limit 7',
+      'ALTER TABLE b SET (audit)',
+      'ALTER TABLE docs SET (audit)',
     );
     const state = async () => [await sql.rows('SELECT * FROM v'), await sumOf(live, 'docs')];
     const before = await state();
@@ -395,6 +397,8 @@ test('a namespace is replaced in one commit, or not at all', () =>
     expect(await state()).toEqual([await sql.rows('SELECT 1'), 6]);
     const catalog = store.catalog();
     expect(catalog.find('default', 'later')).toBeUndefined();
+    const isAudited = (name: string): boolean => hasAuditOption(catalog.find('default', name)!);
+    expect(['a', 'b', 'docs'].filter(isAudited)).toEqual(['b', 'docs']);
     expect(catalog.graphs('default')).toMatchObject([graphOver('knows')]);
     expect(limitsOf(catalog, 'default')).toEqual({ requestsPerSecond: 7 });
     await expect(sql.rows('INSERT INTO b VALUES (2, 99)')).rejects.toThrow('foreign key');

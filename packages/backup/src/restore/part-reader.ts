@@ -9,6 +9,7 @@ import {
 } from '@themisdb/protocol';
 import {
   backupFormat,
+  oldestBackupFormat,
   damaged,
   type BackedUpChange,
   type BackedUpPoints,
@@ -67,10 +68,10 @@ function mustBeReadable(head: BackupHead | undefined): BackupHead {
     throw themisError('FORMAT_UNKNOWN', {
       message: `the backup has data of format ${dataFormat}, and this version reads formats ${oldestFormatVersion} to ${formatVersion}; restore it with the version that wrote it, and take a JSON backup from there with themisdb backup <folder>`,
     });
-  if (format === backupFormat) return head!;
   if (typeof format !== 'number') throw damaged('it is not a backup');
+  if (format >= oldestBackupFormat && format <= backupFormat) return head!;
   throw themisError('FORMAT_UNKNOWN', {
-    message: `the backup has format ${format}, and this version reads format ${backupFormat}; restore it with the version that wrote it`,
+    message: `the backup has format ${format}, and this version reads formats ${oldestBackupFormat} to ${backupFormat}; restore it with the version that wrote it`,
   });
 }
 

@@ -1,6 +1,12 @@
 // The parts of a restore that remove the present contents of a namespace.
 
-import { databaseEntryName, isDeepEqual } from '@themisdb/catalog';
+import {
+  databaseEntryName,
+  hasAuditOption,
+  isDeepEqual,
+  type Catalog,
+  type CollectionSpec,
+} from '@themisdb/catalog';
 import { hasCode } from '@themisdb/base';
 import type { Store, TransactionSchema } from '@themisdb/storage';
 import type { Timeline } from './timeline.ts';
@@ -16,6 +22,19 @@ export async function dropContents(schema: TransactionSchema, namespace: string)
     if (foreignKeys.length > 0)
       await schema.alterCollection(schema.catalog().byId(id)!, { foreignKeys: [] });
   for (const { id } of present) await schema.dropCollection(schema.catalog().byId(id)!);
+}
+
+/** A table that is audited now stays so, even if the backup is older than that decision. */
+export function withPresentAudit(
+  spec: CollectionSpec,
+  namespace: string,
+  catalog: Catalog,
+): CollectionSpec {
+  const present = catalog.find(namespace, spec.name);
+  if (present === undefined || !hasAuditOption(present) || hasAuditOption(spec)) return spec;
+  const { tuning } = spec.sql ?? {};
+  const others = tuning?.options?.filter((option) => !option.startsWith('audit=')) ?? [];
+  return { ...spec, sql: { ...spec.sql, tuning: { ...tuning, options: [...others, 'audit=on'] } } };
 }
 
 /** Drops the graphs and analyzers of a namespace that the backup lacks, or defines differently. */

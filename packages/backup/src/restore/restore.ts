@@ -38,6 +38,7 @@ import {
   isWholeByDefault,
   shownNameOf,
   hasServerKeys,
+  isEncryptedSearchIndex,
   type EncryptionSpec,
 } from '@themisdb/catalog';
 import type { BackedUpIndex } from '../format/format.ts';
@@ -53,7 +54,7 @@ import {
 import { CollectionSink, UsersSink } from './sinks.ts';
 import { Timeline } from './timeline.ts';
 import { restoreForeignKey, unvalidatedKeys } from './foreign-keys.ts';
-import { dropContents, dropOtherNamed } from './replace.ts';
+import { dropContents, dropOtherNamed, withPresentAudit } from './replace.ts';
 import { withNewOids } from './restored-oids.ts';
 
 export interface RestoreOptions {
@@ -279,7 +280,8 @@ class Restore {
   }
 
   #staged(selected: Selected): StagedCollection {
-    const { namespace, spec, layout } = selected;
+    const { namespace, layout } = selected;
+    const spec = withPresentAudit(selected.spec, namespace, this.#database.store.catalog());
     // Data keys and ciphertexts are bound to the name of their collection, so a copy gets new ones.
     const encryption = this.#getsNewKeys(selected)
       ? {
@@ -409,7 +411,9 @@ class Restore {
         let points = 0;
         for await (const rows of transaction.reader(collection).scan())
           for (const { uuid } of rows)
-            for await (const { times } of transaction.reader(collection).readPoints(uuid))
+            for await (const { times } of transaction
+              .reader(collection)
+              .readPoints(uuid, { omitsValues: true }))
               points += times.length;
         return points;
       },
@@ -446,6 +450,7 @@ export function indexesOf(
     if (
       index.type === 'text' ||
       index.type === 'geo' ||
+      isEncryptedSearchIndex(spec, index) ||
       (index.type === 'vector' && spec.model !== 'vector')
     )
       return 'online';

@@ -4,6 +4,7 @@ import { uuidNamespaceOf, type NdjsonSink, type Uuid } from '@themisdb/protocol'
 import { uuidOfKey } from '@themisdb/sharding';
 import { hasServerKeys, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import {
+  decryptPoints,
   oldestKept,
   runTransaction,
   type Loader,
@@ -198,8 +199,8 @@ export class CollectionSink implements RowSink {
     );
   }
 
-  #putPoints({ tags, times, values }: BackedUpPoints, version: string): void {
-    if (this.#erased?.keepsSeries(tags, version) === false) return;
+  #putPoints({ times, values, encrypted, ...given }: BackedUpPoints, version: string): void {
+    if (this.#erased?.keepsSeries(given.tags, version) === false) return;
     const countBefore = (ms: number): number => times.findLastIndex((time) => time < ms) + 1;
     const gone = countBefore(this.#history.expiredBefore(version));
     const from = Math.max(
@@ -208,12 +209,22 @@ export class CollectionSink implements RowSink {
     );
     this.expired += from - gone;
     if (from === times.length) return;
-    this.#writes.push({
-      tags: objectFrom(tags),
-      times: times.slice(from),
-      values: values.slice(from).map((value) => value ?? NaN),
-      isVerbatim: true,
-    });
+    const tags = objectFrom(given.tags);
+    const put = (at: readonly number[], its: readonly number[], block?: Uint8Array): void =>
+      void this.#writes.push({ tags, times: at, values: its, block, isVerbatim: true });
+    if (encrypted === undefined)
+      return put(
+        times.slice(from),
+        values.slice(from).map((value) => value ?? NaN),
+      );
+    const block = new Uint8Array(Buffer.from(encrypted.block, 'base64'));
+    if (hasServerKeys(this.#target)) {
+      const plain = decryptPoints(this.#database.cipher, this.#source, encrypted.series, block);
+      return put(times.slice(from), Array.from(plain.values.subarray(from)));
+    }
+    // Without the key, a block cannot be trimmed, so its expired points are removed afterwards.
+    put([], [], block);
+    if (from > 0) put(times.slice(0, from), new Array<number>(from).fill(NaN));
   }
 
   async #commit(writes: readonly Write[]): Promise<void> {

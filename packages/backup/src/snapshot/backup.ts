@@ -17,7 +17,7 @@
 // Invariants:
 // B1. The snapshot and the token describe the same state, so consecutive parts neither skip nor repeat
 // a change.
-// B2. Documents are copied as stored, so encrypted attributes stay encrypted.
+// B2. Documents are copied as stored, so encrypted attributes stay encrypted. So are encrypted points.
 // B3. Every document line has a `_key`, which distinguishes it from control lines.
 // B4. A part omits indexes that are still being built, because such a build may yet fail.
 // B5. A part includes hidden collections, so that a rewrite is restored like any other writes.
@@ -48,7 +48,7 @@ import {
   partialMarker,
   readOnlyRoles,
 } from '@themisdb/catalog';
-import { stringifyLosslessly, systemNamespace, themisError } from '@themisdb/protocol';
+import { stringifyLosslessly, systemNamespace, themisError, type Uuid } from '@themisdb/protocol';
 import { type Home, type TokenRange } from '@themisdb/sharding';
 import {
   type Change,
@@ -56,6 +56,7 @@ import {
   type ChangesPage,
   type ChangesRequest,
   type DefinitionChange,
+  type EncryptedPoints,
   formatTimestamp,
   formatVersion,
   type Points,
@@ -615,14 +616,24 @@ async function* pointsOf(
     yield line({ $collection: n });
     for await (const batch of transaction.reader(collection).scan({ ringRanges })) {
       for (const series of batch) {
-        for await (const points of transaction.reader(collection).readPoints(series.uuid)) {
-          yield line({ $points: backedUpPoints(series.document(), points) });
+        for await (const points of copiedPoints(transaction, collection, series.uuid)) {
+          yield line({ $points: backedUpPoints(series.uuid, series.document(), points) });
           count += points.times.length;
         }
       }
     }
   }
   return { count };
+}
+
+async function* copiedPoints(
+  transaction: Transaction,
+  collection: CollectionInfo,
+  series: Uuid,
+): AsyncGenerator<Points | EncryptedPoints, void> {
+  const reader = transaction.reader(collection);
+  if (collection.encryption === undefined) return yield* reader.readPoints(series);
+  for await (const { points } of reader.scanPoints(series)) yield points;
 }
 
 /**
@@ -639,12 +650,21 @@ function withoutDerived(document: ValueObject): Record<string, Value> {
   return out;
 }
 
-function backedUpPoints(series: ValueObject, { times, values }: Points): BackedUpPoints {
-  const { _key, ...tags } = withoutDerived(series);
+function backedUpPoints(
+  series: Uuid,
+  document: ValueObject,
+  points: Points | EncryptedPoints,
+): BackedUpPoints {
+  const { _key, ...tags } = withoutDerived(document);
+  const times = Array.from(points.times);
+  if ('block' in points) {
+    const block = Buffer.from(points.block).toString('base64');
+    return { tags, times, values: [], encrypted: { series, block } };
+  }
   return {
     tags,
-    times: Array.from(times),
-    values: Array.from(values, (value) => (Number.isNaN(value) ? null : value)),
+    times,
+    values: Array.from(points.values, (value) => (Number.isNaN(value) ? null : value)),
   };
 }
 
@@ -760,13 +780,14 @@ function mustBeComplete({
 
 function changeOf(change: Change, catalog: CatalogView): BackedUpChange {
   mustBeComplete(change);
-  const { collectionId, timestamp, operation, key, document, points } = change;
+  const { collectionId, timestamp, operation, uuid, key, document, points } = change;
   const [id, version] = [collectionId!, formatTimestamp(timestamp)];
   if (operation === 'remove')
     return key === undefined
-      ? { id, version, remove: change.uuid!, isUuid: true }
+      ? { id, version, remove: uuid!, isUuid: true }
       : { id, version, remove: key };
-  if (points !== undefined) return { id, version, points: backedUpPoints(document!, points) };
+  if (points !== undefined)
+    return { id, version, points: backedUpPoints(uuid!, document!, points) };
   // A restore hides the digits again only in columns.
   const isRow = catalog.entry(id)?.info.columns !== undefined;
   return {

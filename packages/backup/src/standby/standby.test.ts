@@ -188,6 +188,17 @@ test('a standby has every model, refuses writes, and starts over if the changes 
     await database.createCollection({ name: 'links', type: 'edge' });
     await database.createCollection({ name: 'points', model: 'timeseries' });
     await database.createCollection({
+      name: 'vitals',
+      model: 'timeseries',
+      encryption: { fields: { value: [] } },
+    });
+    await database.createCollection({
+      name: 'faces',
+      model: 'vector',
+      vector: { field: 'v', dimension: 2 },
+      encryption: { fields: { v: [] } },
+    });
+    await database.createCollection({
       name: 'vectors',
       model: 'vector',
       vector: { field: 'v', dimension: 2 },
@@ -197,6 +208,8 @@ test('a standby has every model, refuses writes, and starts over if the changes 
       `INSERT { _from: "docs/k1", _to: "docs/k${n}" } INTO links`,
       `INSERT { time: DATE_NOW(), value: ${n}, host: "a" } INTO points`,
       `INSERT { v: [1, ${n}] } INTO vectors`,
+      `INSERT { time: ${n}, value: ${n} } INTO vitals`,
+      `INSERT { v: [1, ${n}] } INTO faces`,
     ];
     for (const n of [1, 2, 3]) {
       for (const text of writes(n)) await database.query(text).all();
@@ -216,6 +229,15 @@ test('a standby has every model, refuses writes, and starts over if the changes 
     expect(
       await copy.query('FOR v IN OUTBOUND "docs/k1" GRAPH "g" SORT v._key RETURN v.secret').all(),
     ).toEqual([1, 2, 3]);
+    expect(await copy.query('FOR p IN vitals RETURN p.value').all()).toEqual([1, 2, 3]);
+    expect(standby.db.open.store.catalog().find('default', 'faces')!.indexes).toMatchObject([
+      { type: 'vector', state: 'ready' },
+    ]);
+    expect(
+      await copy
+        .query('FOR f IN faces SORT APPROX_NEAR_COSINE(f.v, [1, 2]) DESC LIMIT 1 RETURN f.v')
+        .all(),
+    ).toEqual([[1, 2]]);
     for (const write of [
       ...[...writes(4), 'REMOVE "k1" IN docs'].map((text) => () => copy.query(text).all()),
       () => copy.createCollection({ name: 'more' }),

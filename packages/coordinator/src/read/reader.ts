@@ -10,10 +10,11 @@ import {
   type ShardSnapshot,
   ProjectedRecord,
   type RecordHit,
+  type StoreCipher,
 } from '@themisdb/storage';
 import { determinesPrefix, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import { CommittedRecord, onShard, virtualShard, type KeySpace } from '@themisdb/storage/format';
-import { hitOrder, mergeEdges, noSlots } from '@themisdb/storage/indexes';
+import { hitOrder, mergeEdges, noSlots, segmentsOf } from '@themisdb/storage/indexes';
 import { readsDifferently, type IndexKinds } from '@themisdb/storage/catalog';
 import { ringTokenOf, tokenOf, prefixOfId, ringRangesOfPrefixes } from '@themisdb/sharding';
 
@@ -31,6 +32,7 @@ import type { ShardStates } from './shard-states.ts';
 export interface DistributedReaderDeps {
   readonly indexKinds: IndexKinds;
   readonly keys: KeySpace;
+  readonly cipher: StoreCipher;
 }
 
 /**
@@ -65,7 +67,7 @@ export class DistributedReader {
       ...(!isAltered(view, collection) && { where, filters, projection }),
     };
     // Prepare the search even if there are no changes, because doing so validates the request.
-    const searched = this.#searchedOf(index);
+    const searched = this.#searchedOf(index, collection);
     const search = searched.empty.search(request, noSlots);
     const bestFirst: (a: RankedHit, b: RankedHit) => number =
       search.isScattered === true ? () => 0 : hitOrder(this.#deps, collection);
@@ -119,7 +121,7 @@ export class DistributedReader {
       if (open.length > 0) await Promise.all(open.map((each) => each.return([])));
     }
     if (own === undefined) return totals;
-    const searched = this.#searchedOf(index);
+    const searched = this.#searchedOf(index, collection);
     for (const part of yield* ownMeasures(searched, own.replaced, query)) add(part, -1);
     for (const part of yield* ownMeasures(searched, own.written, query)) add(part, 1);
     return totals;
@@ -165,10 +167,11 @@ export class DistributedReader {
     return [...byShard].map(([shard, among]) => [snapshot.at(shard), { ...request, among }]);
   }
 
-  #searchedOf(index: IndexInfo): SearchedIndex {
+  #searchedOf(index: IndexInfo, collection: CollectionInfo): SearchedIndex {
     let searched = this.#searched.get(index);
     if (searched === undefined) {
-      const segments = this.#deps.indexKinds.of(index).segments!;
+      const { indexKinds, cipher } = this.#deps;
+      const segments = segmentsOf(indexKinds.of(index).segments!, index, cipher, () => collection);
       searched = { index, empty: segments.create(index), create: () => segments.create(index) };
       this.#searched.set(index, searched);
     }

@@ -24,7 +24,7 @@ import type { SchemaCommitter } from '../schema/schema-committer.ts';
 import type { KeyMaker } from './write/key-maker.ts';
 
 /** What the coordinator gives to each of its transactions. */
-export interface TransactionDeps extends Pick<ShardContext, 'encoderOf' | 'rulesOf'> {
+export interface TransactionDeps extends Pick<ShardContext, 'encoderOf' | 'rulesOf' | 'cipher'> {
   readonly env: Env;
   readonly limits: StoreLimits;
 

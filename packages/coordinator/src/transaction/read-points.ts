@@ -2,6 +2,7 @@ import type { KvRange } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import {
+  type PointBlock,
   type PointRange,
   type Points,
   type PointsOrTotals,
@@ -14,6 +15,9 @@ import { rangeOf } from '@themisdb/storage/format';
 import type { TransactionState } from './state.ts';
 import {
   decodeBlock,
+  decodeTimes,
+  seriesCipher,
+  storedPointsOf,
   summaryOf,
   between,
   merge,
@@ -26,6 +30,7 @@ import {
   chunksEnd,
   dayOf,
   freshKey,
+  isFresh,
   seriesPrefix,
 } from '@themisdb/storage/series';
 import type { VisibleWrites } from './command-snapshot.ts';
@@ -63,6 +68,21 @@ export function peekPoints(
   }) as AsyncIterableIterator<Points>;
 }
 
+/** See `TableReader.scanPoints`. */
+export async function* scanPoints(
+  state: TransactionState,
+  collection: CollectionInfo,
+  uuid: Uuid,
+): AsyncIterable<PointBlock> {
+  state.mustBeOpen();
+  const range = rangeOf(seriesPrefix(state.recordKey(collection, uuid)));
+  for await (const batch of state.stored().scan(range, { batchEntries: chunksAtOnce })) {
+    for (const { key, value } of batch)
+      yield { points: storedPointsOf(value), isFresh: isFresh(key) };
+    state.mustBeOpen();
+  }
+}
+
 /** See `TableReader.readTotals`. */
 export function readTotals(
   state: TransactionState,
@@ -88,6 +108,7 @@ async function* readPieces(
     from: wanted = -Infinity,
     to = Infinity,
     reverse = false,
+    omitsValues = false,
     isPeek = false,
   }: PointRange & { readonly isPeek?: boolean },
   suffices?: (totals: PointTotals) => boolean,
@@ -103,12 +124,16 @@ async function* readPieces(
   if (from > to) return;
   const recordKey = state.recordKey(collection, uuid);
   const own = (visible ?? state.writes).points?.read(keyText(recordKey));
+  const cipher = seriesCipher(state.deps.cipher, collection, uuid);
+  const decode = omitsValues ? decodeTimes : (block: Uint8Array) => decodeBlock(block, cipher);
   const fresh =
-    own?.isCleared === true ? noPoints : await readFresh(state, recordKey, { from, to, isPeek });
+    own?.isCleared === true
+      ? noPoints
+      : await readFresh(state, recordKey, { from, to, isPeek }, decode);
   let rest = between(merge(fresh, own?.points ?? noPoints), from, to);
   if (own?.isCleared !== true) {
     for await (const block of chunksOf(state, recordKey, { from, to, reverse })) {
-      const totals = suffices && totalsOf(block, rest, { from, to }, suffices);
+      const totals = suffices && totalsOf(summaryOf(block, cipher), rest, { from, to }, suffices);
       if (totals !== undefined) {
         const at = positionOf(rest, totals[0]!.firstTime);
         const before = present(slice(rest, 0, at));
@@ -118,7 +143,7 @@ async function* readPieces(
         state.mustBeOpen();
         continue;
       }
-      const chunk = decodeBlock(block);
+      const chunk = decode(block);
       const { times } = chunk;
       const [first, last] = [times[0]!, times[times.length - 1]!];
       if (reverse ? last < from : first > to) break;
@@ -145,12 +170,11 @@ async function* readPieces(
  * whole chunk is in the requested range, and that no newer point falls within it.
  */
 function totalsOf(
-  chunk: Uint8Array,
+  totals: readonly PointTotals[] | undefined,
   fresh: Points,
   { from, to }: { readonly from: number; readonly to: number },
   suffices: (totals: PointTotals) => boolean,
 ): readonly PointTotals[] | undefined {
-  const totals = summaryOf(chunk);
   if (totals === undefined) return undefined;
   const first = totals[0]!.firstTime;
   const last = totals[totals.length - 1]!.lastTime;
@@ -163,6 +187,7 @@ async function readFresh(
   state: TransactionState,
   recordKey: Uint8Array,
   { from, to, isPeek }: { readonly from: number; readonly to: number; readonly isPeek: boolean },
+  decode: (block: Uint8Array) => Points,
 ): Promise<Points> {
   const gte = freshKey(recordKey, dayOf(from));
   const lt =
@@ -173,7 +198,7 @@ async function readFresh(
   let points = 0;
   for await (const batch of state.reads.view.scan({ gte, lt }, {})) {
     for (const { value } of batch) {
-      const block = decodeBlock(value);
+      const block = decode(value);
       points += block.times.length;
       found.push(block);
     }
@@ -188,7 +213,7 @@ async function readFresh(
 async function* chunksOf(
   state: TransactionState,
   recordKey: Uint8Array,
-  { from, to, reverse }: Required<PointRange>,
+  { from, to, reverse }: Required<Pick<PointRange, 'from' | 'to' | 'reverse'>>,
 ): AsyncIterableIterator<Uint8Array> {
   const stored = state.stored();
   let range: KvRange = { gte: chunkKey(recordKey, from!), lt: chunksEnd(recordKey) };

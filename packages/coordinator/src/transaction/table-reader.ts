@@ -46,7 +46,7 @@ import { readEdges, shardWithLists } from './edges.ts';
 import { presentUuid } from './former-urns.ts';
 import { runOnShards } from './fragments.ts';
 import { scanColumns } from './read-columns.ts';
-import { readPoints, readTotals } from './read-points.ts';
+import { readPoints, readTotals, scanPoints } from './read-points.ts';
 import * as reader from './reader.ts';
 import { readCollectionVersion } from './reader.ts';
 import { measureIndex, searchIndex, tryLocalIndex } from './search.ts';
@@ -280,6 +280,10 @@ export class StoreTableReader implements TableReader {
         yield file;
         this.#state.mustBeOpen();
       }
+  }
+
+  scanPoints(series: Uuid): ReturnType<TableReader['scanPoints']> {
+    return scanPoints(this.#state, this.#table, series);
   }
 
   readPoints(series: Uuid, range: PointRange = {}): AsyncIterableIterator<Points> {

@@ -175,6 +175,12 @@ export class AuditedReader implements TableReader {
     return this.#inner.measure(...given);
   }
 
+  scanPoints(
+    ...given: Parameters<TableReader['scanPoints']>
+  ): ReturnType<TableReader['scanPoints']> {
+    return this.#inner.scanPoints(...given);
+  }
+
   scanRuns(...given: Parameters<TableReader['scanRuns']>): ReturnType<TableReader['scanRuns']> {
     return this.#inner.scanRuns(...given);
   }

@@ -806,6 +806,10 @@ export class RowFilter implements TableReader, ReadPolicy {
 
   // A time series cannot have policies.
 
+  scanPoints(): never {
+    throw cannotFilter(this.#table, 'a read of points');
+  }
+
   readPoints(): never {
     throw cannotFilter(this.#table, 'a read of points');
   }

@@ -9,6 +9,7 @@ import {
   type ForeignKeySpec,
   hasServerKeys,
   holdsData,
+  isEncryptedSearchIndex,
   isTemporary,
   type Migration,
   parseAttributePath,
@@ -106,9 +107,20 @@ export class Alteration {
         fields.some((field) => tokensAt(spec, parseAttributePath(field))) &&
         !this.#old.indexes.some((old) => old.unique && old.fields.join() === fields.join()),
     );
-    // Whether a constraint or a conversion accepts a value reveals something about that value.
-    if ((rewrites || needsCheck || comparesTokens) && hasServerKeys(this.#old))
+    const addsSearch = indexes.some(
+      (index) =>
+        isEncryptedSearchIndex(spec, index) &&
+        ![...keptIndexes.values()].some(({ name }) => name === index.name),
+    );
+    // Whether a constraint, an index or a conversion accepts a value reveals something about that value.
+    if ((rewrites || needsCheck || comparesTokens || addsSearch) && hasServerKeys(this.#old))
       mustBeAllowed(caller, 'encrypted:read', database.isAllowed, this.#old);
+    const addsIndex = indexes.length > keptIndexes.size;
+    const dropsColumn = (spec.columns?.length ?? 0) < (this.#old.columns?.length ?? 0);
+    if ((rewrites && !dropsColumn) || addsIndex) database.diskLimits.mustHaveRoom(caller);
+    // The errors and functions of the change can show any row.
+    if (rewrites || needsCheck || addsIndex)
+      database.readAudit?.open(caller.principal, this.#old)?.addAll();
     // Equal values have different search tokens under different keys.
     if (comparesTokens && !rewrites && tokenKeysOf(this.#old).length > 1)
       throw themisError('INVALID_INDEX', {

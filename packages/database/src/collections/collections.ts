@@ -7,6 +7,7 @@ import {
   partitionLeaves,
   throughParent,
   hasServerKeys,
+  isEncryptedSearchIndex,
   type CollectionInfo,
   type CollectionSpec,
   type IndexInfo,
@@ -242,10 +243,17 @@ export class Collections {
     // A unique index reveals whether two encrypted values are equal.
     if (spec.unique && hasServerKeys(collection) && stored.fields.join() !== spec.fields.join())
       mustBeAllowed(this.#session.caller, 'encrypted:read', database.isAllowed, collection);
+    // The build of a search index tells which values are valid.
+    if (isEncryptedSearchIndex(collection, spec)) {
+      mustBeAllowed(this.#session.caller, 'encrypted:read', database.isAllowed, collection);
+      database.cipher.keyrings.cipherOf(collection);
+    }
     // An index on an encrypted attribute stores search tokens, which depend on the encryption key. A
     // unique index can detect duplicates only if all entities use the same key, so finish any key
     // rotation first.
     if (spec.unique && tokenKeysOf(collection).length > 1) await rewriteStale(database, collection);
+    // The error of a build can quote any row.
+    database.readAudit?.open(this.#session.caller.principal, collection)?.addAll();
     const index = await this.#session.schema.createIndex(collection, stored, onProgress);
     return { index, isNew: collection.indexes.every((other) => other.id !== index.id) };
   }

@@ -1,27 +1,36 @@
 import type { ValueObject, Value } from '@themisdb/base';
-import { type CollectionInfo, type IndexInfo, hasServerKeys, tokensAt } from '@themisdb/catalog';
+import {
+  type CollectionInfo,
+  type IndexInfo,
+  hasServerKeys,
+  isEncryptedSearchIndex,
+  tokensAt,
+} from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
-import type {
-  BatchOptions,
-  ColumnPath,
-  IndexEntry,
-  IndexRange,
-  InsertOptions,
-  LoadOptions,
-  PlainFilter,
-  PutOptions,
-  RefusedRow,
-  RowLoader,
-  ScanRequest,
-  SearchHit,
-  SearchRequest,
-  StoredRecord,
-  TableReader,
-  TableWriter,
-  WriteResult,
-  WriteOptions,
+import {
+  DecryptedRecord,
+  ProjectedRecord,
+  type BatchOptions,
+  type ColumnPath,
+  type IndexEntry,
+  type IndexRange,
+  type InsertOptions,
+  type LoadOptions,
+  type LocalIndex,
+  type PlainFilter,
+  type PutOptions,
+  type RefusedRow,
+  type RowLoader,
+  type ScanRequest,
+  type SearchHit,
+  type SearchRequest,
+  type SearchSteps,
+  type StoredRecord,
+  type TableReader,
+  type TableWriter,
+  type WriteResult,
+  type WriteOptions,
 } from '@themisdb/storage';
-import { DecryptedRecord } from './decrypted-record.ts';
 import type { DocumentCipher } from './document-cipher.ts';
 import { tokenRanges } from './encrypted-index.ts';
 import { tokenKeysOf } from './keyrings.ts';
@@ -103,8 +112,15 @@ export class DecryptingReader implements TableReader {
     return false;
   }
 
-  tryLocalIndex(): undefined {
-    return undefined;
+  tryLocalIndex(index: IndexInfo): LocalIndex | undefined {
+    this.#mustSearch(index);
+    const local = this.#inner.tryLocalIndex(index);
+    return local && { ...local, search: (request) => this.#decryptedSteps(local.search(request)) };
+  }
+
+  *#decryptedSteps(steps: SearchSteps): SearchSteps {
+    for (const step of steps)
+      yield step === undefined || step instanceof Promise ? step : this.#decryptedHits(step);
   }
 
   async *scan(request?: ScanRequest): AsyncIterableIterator<StoredRecord[]> {
@@ -143,11 +159,36 @@ export class DecryptingReader implements TableReader {
     index: IndexInfo,
     request: SearchRequest,
   ): AsyncIterableIterator<readonly SearchHit[]> {
-    for await (const hits of this.#inner.search(index, request))
-      yield hits.map(({ record, score }) => ({
-        record: this.#decryption.decrypted(record)!,
-        score,
-      }));
+    this.#mustSearch(index);
+    for await (const hits of this.#inner.search(index, request)) yield this.#decryptedHits(hits);
+  }
+
+  /** A projection has no encrypted attribute. */
+  #decryptedHits(hits: readonly SearchHit[]): SearchHit[] {
+    return hits.map(({ record, score, isSettled }) => ({
+      record: record instanceof ProjectedRecord ? record : this.#decryption.decrypted(record)!,
+      score,
+      isSettled,
+    }));
+  }
+
+  readonly measure: TableReader['measure'] = (index, ...given) => {
+    this.#mustSearch(index);
+    return this.#inner.measure(index, ...given);
+  };
+
+  readonly readPoints: TableReader['readPoints'] = (...given) => {
+    mustHavePlaintext(this.#decryption);
+    return this.#inner.readPoints(...given);
+  };
+
+  readonly readTotals: TableReader['readTotals'] = (...given) => {
+    mustHavePlaintext(this.#decryption);
+    return this.#inner.readTotals(...given);
+  };
+
+  #mustSearch(index: IndexInfo): void {
+    if (isEncryptedSearchIndex(this.#decryption.table, index)) mustHavePlaintext(this.#decryption);
   }
 
   /** Without a version, no result is cached. Cached plaintext would outlive its key. */
@@ -159,13 +200,17 @@ export class DecryptingReader implements TableReader {
 
   readonly uuidOf: TableReader['uuidOf'] = (key) => this.#inner.uuidOf(key);
   readonly edges: TableReader['edges'] = (...given) => this.#inner.edges(...given);
-  readonly measure: TableReader['measure'] = (...given) => this.#inner.measure(...given);
   readonly runOnShards: TableReader['runOnShards'] = (...given) =>
     this.#inner.runOnShards(...given);
   readonly count: TableReader['count'] = () => this.#inner.count();
   readonly scanRuns: TableReader['scanRuns'] = (...given) => this.#inner.scanRuns(...given);
-  readonly readPoints: TableReader['readPoints'] = (...given) => this.#inner.readPoints(...given);
-  readonly readTotals: TableReader['readTotals'] = (...given) => this.#inner.readTotals(...given);
+  readonly scanPoints: TableReader['scanPoints'] = (...given) => this.#inner.scanPoints(...given);
+}
+
+/** For what the store decrypts by itself. It may have cached the plaintext, or may not have seen a destruction yet. */
+function mustHavePlaintext(decryption: Decryption): void {
+  decryption.mustDecrypt();
+  decryption.cipher.keyrings.cipherOf(decryption.table);
 }
 
 /** Decrypts the records that the writes to one collection return. The store encrypts by the collection's rules. */
@@ -225,6 +270,16 @@ export class DecryptingWriter implements TableWriter {
     return this.#decrypted(await this.#inner.remove(uuid, asStored(options)));
   }
 
+  readonly putPoints: TableWriter['putPoints'] = async (series) => {
+    mustHavePlaintext(this.#decryption);
+    return await this.#inner.putPoints(series);
+  };
+
+  readonly removePoints: TableWriter['removePoints'] = async (points) => {
+    mustHavePlaintext(this.#decryption);
+    return await this.#inner.removePoints(points);
+  };
+
   #decrypted(result: WriteResult): WriteResult {
     const before = this.#decryption.decrypted(result.before);
     return { ...result, before, after: this.#decryption.decrypted(result.after) };
@@ -236,9 +291,6 @@ export class DecryptingWriter implements TableWriter {
   readonly prefetch: TableWriter['prefetch'] = (...given) => this.#inner.prefetch(...given);
   readonly canLoad: TableWriter['canLoad'] = (...given) => this.#inner.canLoad(...given);
   readonly makeRoom: TableWriter['makeRoom'] = (...given) => this.#inner.makeRoom(...given);
-  readonly putPoints: TableWriter['putPoints'] = (...given) => this.#inner.putPoints(...given);
-  readonly removePoints: TableWriter['removePoints'] = (...given) =>
-    this.#inner.removePoints(...given);
   readonly lockRow: TableWriter['lockRow'] = (...given) => this.#inner.lockRow(...given);
   readonly isSkipped: TableWriter['isSkipped'] = (...given) => this.#inner.isSkipped(...given);
   readonly lockAndFetch: TableWriter['lockAndFetch'] = (...given) =>

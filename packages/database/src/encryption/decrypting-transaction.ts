@@ -4,14 +4,19 @@ import {
   type CollectionInfo,
   withServerKeys,
 } from '@themisdb/catalog';
-import type { Transaction, TableReader, TableWriter } from '@themisdb/storage';
+import {
+  DecryptedRecord,
+  type Decrypter,
+  type TableReader,
+  type TableWriter,
+  type Transaction,
+} from '@themisdb/storage';
 import {
   type Authority,
   AuthorizedTransaction,
   type PolicyFrame,
 } from '../access/authorized-transaction.ts';
 import { type Authorizer, denial, mustBeAllowed } from '../access/permission.ts';
-import { DecryptedRecord, type Decrypter } from './decrypted-record.ts';
 import { DecryptingReader, DecryptingWriter, type Decryption } from './decrypting-table.ts';
 import type { DocumentCipher } from './document-cipher.ts';
 
@@ -70,12 +75,16 @@ export class DecryptingTransaction extends AuthorizedTransaction {
     const cipher = decrypts
       ? this.#cipher
       : this.#isInPolicy && hasServerKeys(table) && refusing(() => denial(principal, request));
+    // The store itself decrypts points, and the records of series have only tags.
+    const hasEncryptedRecords = table.model !== 'timeseries';
     return {
       table,
       cipher: this.#cipher,
       seen: () => this.catalog.byId(table.id) ?? table,
       decrypted: (record) =>
-        record && cipher ? new DecryptedRecord(record, table, cipher) : record,
+        record && cipher && hasEncryptedRecords
+          ? new DecryptedRecord(record, table, cipher)
+          : record,
       mustDecrypt,
     };
   }

@@ -1,18 +1,8 @@
-import {
-  isObject,
-  makeObject,
-  utf8Decode,
-  utf8Encode,
-  withDigits,
-  type Value,
-  type ValueObject,
-} from '@themisdb/base';
+import { isObject, makeObject, utf8Encode, type Value, type ValueObject } from '@themisdb/base';
 import { encodeTuple } from '@themisdb/kv';
 import type { FieldLocation, RootKeys } from '@themisdb/pki';
 import {
   ciphertextName,
-  parseJson,
-  stringifyLosslessly,
   themisError,
   tokenNames,
   type Uuid,
@@ -27,10 +17,11 @@ import {
   type CollectionInfo,
   type IndexedTokens,
 } from '@themisdb/catalog';
-import type { RulesFactory, Rule } from '@themisdb/storage';
+import type { RulesFactory, Rule, StoreCipher } from '@themisdb/storage';
 import { mustBeEncrypted } from './client-encrypted.ts';
 import { Keyrings, tokenKeysOf } from './keyrings.ts';
 import { mustBeUniqueUnderOldKeys } from './mixed-tokens.ts';
+import { decodePlaintext, encodePlaintext } from './plaintext-codec.ts';
 
 /**
  * Describes the search tokens that an index stores for an encrypted attribute. `key` is the version of
@@ -41,7 +32,7 @@ type KeyedTokens = IndexedTokens & { readonly key: number };
 /**
  * Encrypts and decrypts the attributes that a collection declares as encrypted (field-level encryption).
  */
-export class DocumentCipher {
+export class DocumentCipher implements StoreCipher {
   readonly keyrings: Keyrings;
 
   /** Without root keys, every operation that needs one fails with ENCRYPTION_KEY_MISSING. */
@@ -80,9 +71,7 @@ export class DocumentCipher {
       const searches = encryptionOf(collection, name);
       if (searches === undefined || value === null) return value;
       const out = makeObject();
-      const text = utf8Encode(
-        stringifyLosslessly(collection.columns ? withDigits(value, 'shown') : value),
-      );
+      const text = encodePlaintext(collection, value);
       out[ciphertextName] = this.keyrings
         .cipherOf(collection)
         .encrypt(placeOf(collection, uuid, name), text);
@@ -107,13 +96,24 @@ export class DocumentCipher {
       typeof encrypted === 'string'
         ? this.keyrings.cipherOf(collection).decrypt(placeOf(collection, uuid, name), encrypted)
         : undefined;
-    if (text !== undefined) {
-      const plain = parseJson(utf8Decode(text));
-      return collection.columns ? withDigits(plain, 'hidden') : plain;
-    }
+    if (text !== undefined) return decodePlaintext(collection, text);
     throw themisError('ENCRYPTION_KEY_MISSING', {
       message: `no key of this server decrypts ${name} of an entity in ${shownNameOf(collection)}`,
       details: { collection: collection.name, uuid },
+    });
+  }
+
+  encryptBlock(collection: CollectionInfo, place: string, bytes: Uint8Array): Uint8Array {
+    return this.keyrings.cipherOf(collection).encryptBytes(placeOfBlock(collection, place), bytes);
+  }
+
+  decryptBlock(collection: CollectionInfo, place: string, bytes: Uint8Array): Uint8Array {
+    const cipher = this.keyrings.cipherOf(collection);
+    const plain = cipher.decryptBytes(placeOfBlock(collection, place), bytes);
+    if (plain !== undefined) return new Uint8Array(plain);
+    throw themisError('ENCRYPTION_KEY_MISSING', {
+      message: `no key of this server decrypts a block of ${shownNameOf(collection)}`,
+      details: { collection: collection.name },
     });
   }
 
@@ -152,6 +152,11 @@ export class DocumentCipher {
 
 function placeOf(collection: CollectionInfo, entity: Uuid, field: string): FieldLocation {
   return { collection: nameOf(collection), entity, field };
+}
+
+/** No entity has an empty uuid, so a block cannot pass for an attribute. */
+function placeOfBlock(collection: CollectionInfo, place: string): FieldLocation {
+  return { collection: nameOf(collection), entity: '', field: place };
 }
 
 function nameOf({ namespace, name }: CollectionInfo): string {

@@ -1,6 +1,7 @@
 import { prefixCover, rangeCover, themisError, tokenNames } from '@themisdb/protocol';
 import {
   encryptionOf,
+  isEncryptedSearchIndex,
   parseAttributePath,
   tokensAt,
   type CollectionInfo,
@@ -12,7 +13,8 @@ import type { DocumentCipher } from './document-cipher.ts';
 
 /**
  * Rewrites an index definition so that, for each encrypted attribute, it indexes the attribute's search
- * token (a keyed hash of the value). @throws INVALID_INDEX
+ * token (a keyed hash of the value). A search index stays as it is, because the store encrypts its segments.
+ * @throws INVALID_INDEX
  */
 export function encryptedIndex(
   collection: Pick<CollectionInfo, 'encryption'>,
@@ -25,10 +27,17 @@ export function encryptedIndex(
   };
   const stored = spec.storedValues?.find(isEncrypted);
   if (stored !== undefined) throw invalid(stored, 'an index cannot store its value');
+  if (isEncryptedSearchIndex(collection, spec)) return spec;
   const fields = spec.fields.map((field, n) => {
     if (!isEncrypted(field)) return field;
     const searches = encryptionOf(collection, field);
-    if (spec.type !== 'persistent') throw invalid(field, 'only persistent indexes can include it');
+    if (spec.type !== 'persistent')
+      throw invalid(
+        field,
+        collection.encryption!.keys === 'client'
+          ? 'only persistent indexes can include it, because the server lacks its key'
+          : `a ${spec.type} index cannot include it`,
+      );
     if (searches === undefined) throw invalid(field, 'it can be indexed only as a whole');
     const mayBeLossy = !spec.unique && !spec.sparse && n === spec.fields.length - 1;
     const lossy = searches.find((search) => search !== 'equality');

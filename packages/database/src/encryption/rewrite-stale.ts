@@ -4,6 +4,7 @@ import { lockInTheWay, runTransaction, type Store } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { DocumentCipher } from './document-cipher.ts';
+import { rewriteStalePoints } from './rewrite-stale-points.ts';
 
 export interface ReencryptionDeps {
   readonly store: Store;
@@ -32,6 +33,10 @@ export async function rewriteStale(
       const stale = records.filter((record) => cipher.isStale(collection, record.document()));
       done += records.length;
       onProgress?.(done);
+      if (collection.model === 'timeseries')
+        for (const { uuid } of records)
+          if (!(await rewriteStalePoints({ store, cipher, slice }, snapshot, collection, uuid)))
+            isDone = false;
       do {
         isDone &&= stale.length === 0;
         await reencrypt(

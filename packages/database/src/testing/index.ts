@@ -1,3 +1,3 @@
 export * from './test-database.ts';
 export { FeedConsumer } from './model/feed-consumer.ts';
-export { memoryStateStore } from './jobs.ts';
+export { memoryStateStore, runJobs } from './jobs.ts';

@@ -99,6 +99,7 @@ export async function openTestDatabase(
       wal,
       engine: files.engine,
       rules,
+      cipher,
       indexKinds,
       limits: options.limits,
       indexMemoryBytes: options.indexMemory,

@@ -86,8 +86,7 @@ function checkEncryption(spec: CollectionSpec): void {
   const names = Object.keys(spec.encryption!.fields);
   if (names.length === 0)
     throw invalid('encryption', 'fields must name at least one attribute, or * for all');
-  if (spec.model === 'timeseries')
-    throw invalid('encryption', 'points and tags of time series cannot be encrypted');
+  if (spec.model === 'timeseries') checkSeriesEncryption(spec.encryption!);
   const odd = names.find((name) => name !== otherAttributes && !isEncryptable(name, spec));
   if (odd !== undefined)
     throw invalid(
@@ -106,7 +105,9 @@ function checkEncryption(spec: CollectionSpec): void {
     ...(spec.sql?.partitioning?.keys ?? [])
       .flatMap(({ column }) => column ?? [])
       .map((column) => [column, 'it is the partition key'] as const),
-    ...(spec.model === 'vector' ? [[field, 'it holds the vectors to search'] as const] : []),
+    ...(spec.model === 'vector' && spec.encryption!.keys === 'client'
+      ? [[field, 'the server needs the vectors to search them'] as const]
+      : []),
     ...(spec.foreignKeys ?? [])
       .flatMap(columnPairsOf)
       .map(({ column }) => [column, 'it is a foreign key'] as const),
@@ -117,6 +118,16 @@ function checkEncryption(spec: CollectionSpec): void {
   const refused = known.find(([name]) => encryptionOf(spec, name) !== undefined);
   if (refused !== undefined)
     throw invalid('encryption', `${refused[0]} cannot be encrypted: ${refused[1]}`);
+}
+
+function checkSeriesEncryption({ fields, keys }: NonNullable<CollectionSpec['encryption']>): void {
+  if (keys === 'client')
+    throw invalid('encryption', 'clients cannot encrypt points, which the server has to aggregate');
+  if (Object.keys(fields).join() !== 'value' || fields['value']!.length > 0)
+    throw invalid(
+      'encryption',
+      'a time series can encrypt only its values, with {"value": []}; its tags and times are keys',
+    );
 }
 
 /** For newly encrypted attributes. A misspelled name would leave the intended column in plaintext. */

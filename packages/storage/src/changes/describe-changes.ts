@@ -10,7 +10,7 @@ import { decodeRemovedKey, keyOfRecord } from '../format/entity-key.ts';
 import { isTombstone, timestampOf } from '../format/envelope.ts';
 import { CommittedRecord } from '../format/record.ts';
 import { rangeOf, type KeySpace } from '../format/keys.ts';
-import { decodeBlock } from '../series/block.ts';
+import { storedPointsOf } from '../series/block.ts';
 import { columnsAt, definitionAt, nameAt } from '../catalog/layout-history.ts';
 import { type Awaitable, PartSize } from '@themisdb/base';
 import type { KeyRange } from '../index/range.ts';
@@ -192,7 +192,7 @@ export async function changesPage(
         });
       }
       const record = block === undefined ? records[i] : keyed;
-      const points = block?.length ? decodeBlock(block) : undefined;
+      const points = block?.length ? storedPointsOf(block) : undefined;
       const isGone = records[i] === null || (block?.length === 0 && keyed === undefined);
       bytes += 2 * (points?.times.byteLength ?? 0);
       changes.push({

@@ -51,7 +51,7 @@ export async function eraseMovedChanges(
   );
 }
 
-/** Erases the rows that the change log quotes from dropped collections. The result is that of `eraseMovedChanges`. */
+/** Erases the rows and points that the change log quotes from dropped collections. The result is that of `eraseMovedChanges`. */
 export function eraseEvents(
   context: ShardState,
   collectionIds: readonly number[],
@@ -59,7 +59,9 @@ export function eraseEvents(
 ): Promise<number | undefined> {
   const ids = new Set(collectionIds);
   const replace: Replace = ({ operation, collectionId }) =>
-    operation === 'event' && ids.has(collectionId) ? erasedDetail : undefined;
+    (operation === 'event' || operation === 'points') && ids.has(collectionId)
+      ? erasedDetail
+      : undefined;
   return eraseChanges(context, replace, isLeading);
 }
 

@@ -7,6 +7,7 @@ import { PathReader } from '../format/codec/path-reader.ts';
 import { decodeBody } from '../format/codec/row-codec.ts';
 import { ownedPrefixBytes, ownerBytes, space } from '../format/keys.ts';
 import { keptByKey, type EntryEncoder, type RawEntry } from '../index/entries.ts';
+import { checkedForm } from '../index/segments/encrypted-segments.ts';
 import type { ShardContext } from './context.ts';
 
 /** In a sorter, the value of a record or a claim is followed by the number of its line. */
@@ -24,6 +25,7 @@ export class EntrySorter {
   readonly placed: Sorter | undefined;
   readonly #collection: CollectionInfo;
   readonly #encoder: EntryEncoder;
+  readonly #cipher: ShardContext['cipher'];
   readonly #slice: TimeSlice;
   readonly #prefix: Uint8Array;
   /** Set if the keys consist of plain attributes, so that nothing else has to be decoded. */
@@ -34,7 +36,7 @@ export class EntrySorter {
   #view = viewOf(emptyBytes);
 
   constructor(
-    context: Pick<ShardContext, 'env' | 'keys' | 'encoderOf'>,
+    context: Pick<ShardContext, 'env' | 'keys' | 'encoderOf' | 'cipher'>,
     collection: CollectionInfo,
     index: IndexInfo,
     slice: TimeSlice,
@@ -46,6 +48,7 @@ export class EntrySorter {
     this.placed = withPlaced ? new Sorter(context.env, slice) : undefined;
     this.#collection = collection;
     this.#encoder = context.encoderOf(index);
+    this.#cipher = context.cipher;
     this.#slice = slice;
     this.#prefix = context.keys.owned(space.index, index.id);
     const isPlain =
@@ -95,11 +98,13 @@ export class EntrySorter {
 
   #addDocument(document: Value, owner: Uint8Array, line: number): Promise<void> | undefined {
     const encoder = this.#encoder;
+    const checked = checkedForm(this.#cipher, this.#collection, this.index, document, owner);
+    if (checked === undefined) return this.#slice.next();
     const add = (): undefined => {
-      encoder.check?.(document);
+      encoder.check?.(checked);
       for (const entry of encoder.entriesOf(document, owner)) this.#addEntry(entry, line);
     };
-    const steps = encoder.precompute?.(document);
+    const steps = encoder.precompute?.(checked);
     return steps === undefined ? (add() ?? this.#slice.next()) : this.#run(steps).then(add);
   }
 

@@ -5,6 +5,7 @@ import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
 import {
   declaredFields,
   encryptionOf,
+  isEncryptedSearchIndex,
   type Catalog,
   type CollectionInfo,
   type IndexInfo,
@@ -91,10 +92,14 @@ export async function addRecords(
   } catch (error) {
     if (!isThemisError(error) || error.kind !== 'invalid') throw error;
     const key = shown(decodeBody(collection, bytes, places[at + 2]! + envelopeBytes), ['_key']);
+    // The error may quote the value, and the record of the job keeps it.
+    const isSecret = isEncryptedSearchIndex(collection, sorter.index);
+    const why = isSecret
+      ? `its encrypted value does not suit a ${sorter.index.type} index`
+      : error.message.replace(/\.$/, '');
     throw themisError(error.code as ErrorCode, {
-      message: `the entity with the key ${key} cannot be indexed: ${error.message.replace(/\.$/, '')}; correct or delete that entity, and create the index again`,
-      details: error.details,
-      cause: error,
+      message: `the entity with the key ${key} cannot be indexed: ${why}; correct or delete that entity, and create the index again`,
+      ...(!isSecret && { details: error.details, cause: error }),
     });
   }
 }

@@ -9,6 +9,19 @@ export interface Points {
   readonly values: Float64Array;
 }
 
+/** A block of points with encrypted values, which can be copied without the key. It lies within one day. */
+export interface EncryptedPoints {
+  readonly times: Float64Array;
+  readonly block: Uint8Array;
+}
+
+/** One stored block of a series. Later blocks replace the points of earlier ones, and the value NaN removes a point. */
+export interface PointBlock {
+  readonly points: Points | EncryptedPoints;
+  /** Whether the block has not been compacted yet. */
+  readonly isFresh: boolean;
+}
+
 /** Points to write to one series, in any order. If times are equal, the last point wins. */
 export interface SeriesWrite {
   /** The strings, numbers or booleans that together identify the series. */
@@ -22,6 +35,11 @@ export interface SeriesWrite {
    * period, their times must be in ascending order, and the value NaN removes a point.
    */
   readonly isVerbatim?: boolean | undefined;
+  /**
+   * The block of some `EncryptedPoints`, which is stored as it is, instead of `times` and `values`. The transaction
+   * cannot read the series afterwards.
+   */
+  readonly block?: Uint8Array | undefined;
   /** Whether `merged` is to report every point that replaces another. */
   readonly reportsReplacements?: boolean | undefined;
   /** Thrown before any point is written, if `merged` would report one of this series. */
@@ -47,6 +65,8 @@ export interface PointRange {
   readonly to?: number | undefined;
   /** Returns the batches latest first. Points within a batch are always in ascending order. */
   readonly reverse?: boolean | undefined;
+  /** Whether only the times are wanted. The read then needs no key, and its values are meaningless. */
+  readonly omitsValues?: boolean | undefined;
 }
 
 /** Aggregates over consecutive points of one series. */

@@ -29,7 +29,7 @@ import {
   type Transaction,
   type TransactionOptions,
 } from './transaction.ts';
-import type { Points } from './series.ts';
+import type { EncryptedPoints, Points } from './series.ts';
 import type { Sequences } from './sequences.ts';
 import type { Watches } from './watch.ts';
 import type { ShardMap } from '@themisdb/sharding';
@@ -350,7 +350,7 @@ export interface Change {
   /** Only for a backup. */
   readonly collectionId?: number | undefined;
   /** Only for a backup: the points of an `update`, whose document is their series. NaN marks a removed point. */
-  readonly points?: Points | undefined;
+  readonly points?: Points | EncryptedPoints | undefined;
 }
 
 /** Pages with some of the encoded events of a transaction, in order. See `EventReader`. */

@@ -40,6 +40,7 @@ import type {
   SearchRequest,
 } from './search-index.ts';
 import type {
+  PointBlock,
   PointRange,
   Points,
   PointsOrTotals,
@@ -569,6 +570,8 @@ export interface TableReader extends OpenTable {
   collectionVersion(): Promise<string | undefined>;
   /** Yields the stored form of a part of a collection in the snapshot, as run files for `Loader.addRun`. */
   scanRuns(content: RunContent, ringRanges?: readonly TokenRange[]): AsyncIterable<Uint8Array>;
+  /** Yields the stored blocks of a series in the snapshot, which needs no key. */
+  scanPoints(series: Uuid): AsyncIterable<PointBlock>;
   /** Reads the points of a series in batches. Not for `asOf` transactions. */
   readPoints(series: Uuid, range?: PointRange): AsyncIterableIterator<Points>;
   /**

@@ -3,6 +3,7 @@ export { EntryEncoder, isKeyEnough, type RawEntry, StoredEntry } from './entries
 export { mergeEdges } from './memory/adjacency.ts';
 export { globalRangeOf, type KeyRange, keyRangeOf } from './range.ts';
 export { indexEntriesOf } from './record-entries.ts';
+export { checkedForm, segmentsOf } from './segments/encrypted-segments.ts';
 export { hitOrder } from './segments/hit-order.ts';
 export type { EntityChange } from './segments/entity-change.ts';
 export { defaultSegmentLimits } from './segments/limits.ts';

@@ -498,7 +498,7 @@ export class CommitPipeline implements Proposer {
     const { index, timestamp } = step.applied;
     const owned = ownedIn(this.#context, views.current.catalog);
     splits.note(step.operations);
-    searchIndexes.note(indexed, index);
+    searchIndexes.note(indexed, index, step.catalog);
     collectionVersions.note(step.operations, index);
     for (const each of step.catalogs) catalogs.note(each.index, each.catalog);
     views.publish(new ReadView(engine, { index, timestamp, catalog: step.catalog }));

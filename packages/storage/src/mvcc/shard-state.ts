@@ -1,6 +1,7 @@
 import type { Env } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import type { CatalogView } from '../catalog/catalog.ts';
+import type { StoreCipher } from '../contract/cipher.ts';
 import type { CommitKind, DiskAdmission } from '../contract/disk-admission.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { Command } from '../format/command.ts';
@@ -85,6 +86,7 @@ export interface ShardState {
   readonly engine: KvEngine;
   readonly keys: KeySpace;
   readonly clock: HybridClock;
+  readonly cipher: StoreCipher;
 
   readonly views: ReadViews;
   readonly recent: RecentWrites;

@@ -1,5 +1,5 @@
 // The points of time series, for `@themisdb/coordinator`. Of the other packages, only tests may import this entry point.
-export { decodeBlock, summaryOf } from './block.ts';
+export { decodeBlock, decodeTimes, seriesCipher, storedPointsOf, summaryOf } from './block.ts';
 export {
   inOrder,
   mustHoldSeries,
@@ -10,6 +10,6 @@ export {
   timeOf,
   valueOf,
 } from './check-points.ts';
-export { chunkKey, chunksEnd, dayOf, freshKey, seriesPrefix } from './keys.ts';
+export { chunkKey, chunksEnd, dayOf, freshKey, isFresh, seriesPrefix } from './keys.ts';
 export { PendingPoints, type PointWrites } from './pending-points.ts';
 export { between, merge, mergeAll, noPoints, positionAfter, present, slice } from './points.ts';

@@ -1,5 +1,6 @@
 import { uuidFromBytes } from '@themisdb/protocol';
-import { emptyBytes, TimeSlice, type Env } from '@themisdb/base';
+import { assert, emptyBytes, TimeSlice, type Env } from '@themisdb/base';
+import type { BlockCipher } from '../contract/cipher.ts';
 import type { Points } from '../contract/series.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { CommandWriter } from '../format/command.ts';
@@ -12,7 +13,7 @@ import {
   type TextRange,
 } from '../format/keys.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
-import { decodeBlock, encodeBlock, pointsIn } from './block.ts';
+import { decodeTimes, encodeBlock, pointsIn } from './block.ts';
 import { chunkKey, dayOf, endOfDay, freshBlockKey, freshKey, seriesPrefix } from './keys.ts';
 import { mergeAll, positionOf, slice } from './points.ts';
 import type { Sealer } from './sealer.ts';
@@ -38,6 +39,9 @@ interface PendingSeries {
   isCleared: boolean;
   /** The points in the order in which they were written. NaN marks a removed point. */
   parts: Points[];
+  cipher?: BlockCipher | undefined;
+  /** The blocks that precede `parts`: those that were copied as they are, and the points between them. */
+  copied?: Block[] | undefined;
   /** The blocks that are encoded from `parts` when the transaction commits. */
   blocks: readonly Block[];
 }
@@ -56,23 +60,43 @@ export class PendingPoints {
   copy(): PendingPoints {
     const points = new PendingPoints();
     for (const [text, series] of this.#series)
-      points.#series.set(text, { ...series, parts: [...series.parts] });
+      points.#series.set(text, {
+        ...series,
+        parts: [...series.parts],
+        copied: series.copied?.slice(),
+      });
     return points;
   }
 
-  add(recordKey: Uint8Array, points: Points): void {
-    this.#of(recordKey).parts.push(points);
+  add(recordKey: Uint8Array, points: Points, cipher?: BlockCipher): void {
+    const series = this.#of(recordKey);
+    series.parts.push(points);
+    series.cipher = cipher;
+  }
+
+  /** See `SeriesWrite.block`. */
+  addBlock(recordKey: Uint8Array, bytes: Uint8Array): void {
+    const series = this.#of(recordKey);
+    const { times } = decodeTimes(bytes);
+    const day = dayOf(times[0]!);
+    assert(day === dayOf(times.at(-1)!), 'an encrypted block lies within one day');
+    series.copied ??= [];
+    for (const block of blocksOf(series)) series.copied.push(block);
+    series.copied.push({ day, bytes });
+    series.parts = [];
   }
 
   clear(recordKey: Uint8Array): void {
     const series = this.#of(recordKey);
     series.parts = [];
+    series.copied = undefined;
     series.isCleared = true;
   }
 
   /** The points of a series; undefined when this transaction has not touched them. */
   read(record: KeyText): { readonly points: Points; readonly isCleared: boolean } | undefined {
     const series = this.#series.get(record);
+    assert(series?.copied === undefined, 'a transaction does not read the blocks that it copies');
     return series && { points: whole(series), isCleared: series.isCleared };
   }
 
@@ -80,9 +104,9 @@ export class PendingPoints {
   async encode(env: Pick<Env, 'clock' | 'timers'>): Promise<void> {
     const slice = TimeSlice.urgent(env);
     for (const series of this.#series.values()) {
-      const blocks: Block[] = [];
-      for (const { day, points } of partsByDay(series)) {
-        blocks.push({ day, bytes: encodeBlock(points) });
+      const blocks = series.copied?.slice() ?? [];
+      for (const block of blocksOf(series)) {
+        blocks.push(block);
         await slice.next();
       }
       series.blocks = blocks;
@@ -129,11 +153,15 @@ export class PendingPoints {
   /** Visits the key ranges that the commit will write. The exact keys depend on its timestamp. */
   forEachRange(visit: (range: TextRange) => void): void {
     for (const series of this.#series.values()) {
-      const { recordKey, blocks } = series;
+      const { recordKey, blocks, copied } = series;
       const { times } = whole(series);
-      const first = times.length > 0 ? dayOf(times[0]!) : blocks[0]?.day;
-      const last = times.length > 0 ? dayOf(times[times.length - 1]!) : blocks.at(-1)?.day;
-      if (first === undefined || last === undefined) continue;
+      let [first, last] =
+        times.length > 0 ? [dayOf(times[0]!), dayOf(times.at(-1)!)] : [Infinity, -Infinity];
+      for (const { day } of copied ?? (times.length > 0 ? [] : blocks)) {
+        first = Math.min(first, day);
+        last = Math.max(last, day);
+      }
+      if (first > last) continue;
       const gte = keyText(freshKey(recordKey, first));
       visit({ gte, lt: keyText(freshKey(recordKey, last + 1)) });
     }
@@ -146,7 +174,7 @@ export class PendingPoints {
       if (!isLocked(series)) continue;
       visit(series);
       for (const { bytes } of blocks)
-        for (const time of decodeBlock(bytes).times) visit(keyText(chunkKey(recordKey, time)));
+        for (const time of decodeTimes(bytes).times) visit(keyText(chunkKey(recordKey, time)));
     }
   }
 
@@ -174,9 +202,7 @@ function whole(series: PendingSeries): Points {
 }
 
 /** Splits points into blocks, each within one day and containing either live or removed points. */
-function* partsByDay(
-  series: PendingSeries,
-): Generator<{ readonly day: number; readonly points: Points }> {
+function* blocksOf(series: PendingSeries): Generator<Block> {
   const points = whole(series);
   const { times, values } = points;
   for (let from = 0; from < times.length;) {
@@ -185,7 +211,7 @@ function* partsByDay(
     const end = Math.min(positionOf(points, endOfDay(day)), from + pointsPerBlock);
     let to = from + 1;
     while (to < end && Number.isNaN(values[to]!) === isRemoved) to++;
-    yield { day, points: slice(points, from, to) };
+    yield { day, bytes: encodeBlock(slice(points, from, to), series.cipher) };
     from = to;
   }
 }

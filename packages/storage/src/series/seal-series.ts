@@ -1,12 +1,22 @@
 import { equalBytes } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
+import { uuidFromBytes } from '@themisdb/protocol';
+import type { BlockCipher } from '../contract/cipher.ts';
 import type { Points } from '../contract/series.ts';
-import { rangeOf } from '../format/keys.ts';
+import { ownerOf, rangeOf, uuidOffsetInRecordKey } from '../format/keys.ts';
 import type { ReadView } from '../mvcc/read-views.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';
-import { decodeBlock, encodeChunk, pointsIn } from './block.ts';
-import { chunkKey, chunksEnd, freshKey, lastTimeOf, seriesPrefix } from './keys.ts';
-import { merge, mergeAll, noPoints, positionAfter, present, slice } from './points.ts';
+import { decodeBlock, encodeChunk, pointsIn, seriesCipher } from './block.ts';
+import {
+  chunkKey,
+  chunksEnd,
+  dayOf,
+  endOfDay,
+  freshKey,
+  lastTimeOf,
+  seriesPrefix,
+} from './keys.ts';
+import { merge, mergeAll, noPoints, positionAfter, positionOf, present, slice } from './points.ts';
 
 const pointsPerChunk = 1024;
 /** The maximum number of points that one command compacts into chunks. */
@@ -23,6 +33,7 @@ export interface Sealed {
  * Computes the operations that compact a series' fresh points into chunks. Each chunk covers the time
  * from the end of its predecessor to its own end. The last chunk also takes later points until it is
  * full.
+ * @throws ENCRYPTION_KEY_MISSING, ENCRYPTION_KEY_DESTROYED
  */
 export async function sealSeries(
   context: ShardState,
@@ -31,7 +42,10 @@ export async function sealSeries(
 ): Promise<Sealed> {
   const { engine } = context;
   const snapshot = view.snapshot();
-  const { points, taken, isUnfinished } = await readFresh(context, view, recordKey);
+  const collection = view.catalog.byId(ownerOf(recordKey));
+  const uuid = uuidFromBytes(recordKey, uuidOffsetInRecordKey());
+  const cipher = collection && seriesCipher(context.cipher, collection, uuid);
+  const { points, taken, isUnfinished } = await readFresh(context, view, recordKey, cipher);
   const operations = taken.map((key): KvOperation => ({ type: 'delete', key }));
   if (points.times.length === 0) return { operations, bytes: 64 * taken.length, isUnfinished };
   const keys = await chunksFrom(context, view, recordKey, points.times[0]!);
@@ -47,7 +61,7 @@ export async function sealSeries(
     const isLast = key === last;
     const takesTail = isLast && tail.times.length > 0 && pointsIn(block) < pointsPerChunk;
     if (part.times.length === 0 && !takesTail) return;
-    const merged = merge(decodeBlock(block), part);
+    const merged = merge(decodeBlock(block, cipher), part);
     const whole = takesTail ? merge(merged, tail) : merged;
     if (takesTail) tail = noPoints;
     put(present(whole), isLast, key);
@@ -57,9 +71,11 @@ export async function sealSeries(
 
   function put(whole: Points, isTail: boolean, replaced?: Uint8Array): void {
     let isReplaced = replaced === undefined;
-    for (const chunk of cut(whole, isTail)) {
+    // A copy without the key writes each encrypted chunk as a fresh block, and so it must lie within one day.
+    const spans = cipher === undefined ? [whole] : byDay(whole);
+    for (const chunk of spans.flatMap((span) => cut(span, isTail))) {
       const key = chunkKey(recordKey, chunk.times[chunk.times.length - 1]!);
-      const value = encodeChunk(chunk);
+      const value = encodeChunk(chunk, cipher);
       bytes += key.length + value.length + 16;
       operations.push({ type: 'put', key, value });
       isReplaced ||= equalBytes(key, replaced!);
@@ -72,6 +88,7 @@ async function readFresh(
   { engine }: ShardState,
   view: ReadView,
   recordKey: Uint8Array,
+  cipher: BlockCipher | undefined,
 ): Promise<{
   readonly points: Points;
   readonly taken: Uint8Array[];
@@ -85,7 +102,7 @@ async function readFresh(
     for (const { key, value } of batch) {
       if (count >= pointsAtOnce) return { points: mergeAll(found), taken, isUnfinished: true };
       taken.push(key);
-      found.push(decodeBlock(value));
+      found.push(decodeBlock(value, cipher));
       count += pointsIn(value);
     }
   }
@@ -122,6 +139,15 @@ function partsOf(points: Points, keys: readonly Uint8Array[]): Points[] {
   }
   parts.push(slice(points, from, points.times.length));
   return parts;
+}
+
+function byDay(points: Points): Points[] {
+  const days: Points[] = [];
+  for (let from = 0, to; from < points.times.length; from = to) {
+    to = positionOf(points, endOfDay(dayOf(points.times[from]!)));
+    days.push(slice(points, from, to));
+  }
+  return days;
 }
 
 /**

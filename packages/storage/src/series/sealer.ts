@@ -1,5 +1,6 @@
 import { hasCode } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
+import { keyErrors } from '../contract/cipher.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
 import { keyBytes, keyText, metaName, ownerOf, type KeyText } from '../format/keys.ts';
@@ -99,7 +100,10 @@ export class Sealer {
       const done: { readonly record: KeyText; readonly operations: readonly KvOperation[] }[] = [];
       let bytes = 0;
       for (const record of series) {
-        const sealed = await sealSeries(this.#context, view, keyBytes(record));
+        const sealed = await sealSeries(this.#context, view, keyBytes(record)).catch(
+          unlessKeyLacks,
+        );
+        if (sealed === undefined) continue;
         if (sealed.isUnfinished) this.#due.add(record);
         done.push({ record, operations: sealed.operations });
         bytes += sealed.bytes;
@@ -127,6 +131,11 @@ export class Sealer {
       recent.changedSince(keyText(collection), index)
     );
   }
+}
+
+/** Without its key, a series keeps its fresh blocks. */
+function unlessKeyLacks(error: unknown): undefined {
+  if (!hasCode(error, ...keyErrors)) throw error;
 }
 
 function isMuch({ points, blocks }: Fresh): boolean {

@@ -234,6 +234,7 @@ export class BulkChanger implements Changer {
           const precomputing = precomputeEntries(
             state,
             this.#table,
+            target.key,
             versions.before,
             versions.after,
           );

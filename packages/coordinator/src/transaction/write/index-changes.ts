@@ -1,7 +1,7 @@
 import type { Uuid } from '@themisdb/protocol';
 import { equalBytes, type Value } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo, SqlIndex } from '@themisdb/catalog';
-import type { EntryEncoder, RawEntry } from '@themisdb/storage/indexes';
+import { checkedForm, type EntryEncoder, type RawEntry } from '@themisdb/storage/indexes';
 import { keyText, type WrittenRow, deferrableOn } from '@themisdb/storage';
 import {
   ownerBytes,
@@ -42,16 +42,21 @@ const none: readonly RawEntry[] = [];
  */
 export function precomputeEntries(
   state: TransactionState,
-  { indexes }: CollectionInfo,
+  collection: CollectionInfo,
+  recordKey: Uint8Array,
   before: Value | undefined,
   after: Value | undefined,
 ): Promise<void> | undefined {
+  const { indexes } = collection;
   let slow: Iterable<void>[] | undefined;
   for (let i = 0; i < indexes.length; i++) {
     const index = indexes[i]!;
     const { precompute } = state.deps.encoderOf(index);
     if (precompute === undefined) continue;
-    for (const document of [before, after]) {
+    for (const document of [
+      before,
+      checkedForm(state.deps.cipher, collection, index, after, recordKey),
+    ]) {
       const steps = document === undefined ? undefined : precompute(document);
       if (steps !== undefined) (slow ??= []).push(steps);
     }
@@ -79,7 +84,9 @@ export function entryChanges(
   for (let i = 0; i < collection.indexes.length; i++) {
     const index = collection.indexes[i]!;
     const encoder = state.deps.encoderOf(index);
-    if (after !== undefined) encoder.check?.(after);
+    const checked =
+      encoder.check && checkedForm(state.deps.cipher, collection, index, after, recordKey);
+    if (checked !== undefined) encoder.check!(checked);
     if (before !== undefined && after !== undefined && encoder.isUnaffected(before, after))
       continue;
     owner ??= recordKey.subarray(-ownerBytes);

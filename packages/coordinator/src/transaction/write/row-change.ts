@@ -240,7 +240,7 @@ export class RowChange {
     const document = this.#document;
     if (admit !== undefined && document !== undefined) yield admit(document);
     // An index may need several time slices for the old or the new document.
-    const precomputing = precomputeEntries(state, collection, this.#old, document);
+    const precomputing = precomputeEntries(state, collection, this.place.key, this.#old, document);
     if (precomputing !== undefined) yield precomputing;
     if (document !== undefined) {
       const { arena, limits } = state.deps;

@@ -28,6 +28,7 @@ import {
   between,
   inOrder,
   pointsOf,
+  seriesCipher,
   seriesKeyOf,
   tagsOf,
   timeOf,
@@ -69,6 +70,7 @@ export async function putPoints(
   const tooOld: { readonly series: number; readonly point: number }[] = [];
   const targets: Target[] = [];
   const writes: Points[][] = [];
+  const blocks: (Uint8Array | undefined)[] = [];
   const sources = new Map<Uuid, { readonly series: number[]; mayMerge: boolean }>();
   let written = 0;
   for (const [series, write] of given.entries()) {
@@ -92,7 +94,7 @@ export async function putPoints(
       await slice.next();
     }
     written += write.times.length;
-    if (pieces.length === 0) continue;
+    if (pieces.length === 0 && write.block === undefined) continue;
     const tags = inSeries(series, () => tagsOf(write.tags));
     const target = targetOf(collection, tags);
     const source = sources.get(target.uuid);
@@ -103,6 +105,7 @@ export async function putPoints(
     }
     targets.push(target);
     writes.push(pieces);
+    blocks.push(write.block);
   }
   state.mustFit(pointBytes * written, targets.length);
   await ensureSeries(state, collection, targets, create);
@@ -126,6 +129,7 @@ export async function putPoints(
   for (const { series } of merged) if (given[series]!.mergeError) throw given[series]!.mergeError;
   targets.forEach((target, i) => {
     for (const points of writes[i]!) buffer(state, collection, target, points);
+    if (blocks[i] !== undefined) bufferBlock(state, collection, target, blocks[i]);
   });
   return { written: written - tooOld.length - merged.length, tooOld, merged };
 }
@@ -407,8 +411,21 @@ function buffer(
   { uuid }: Target,
   points: Points,
 ): void {
-  state.writes.pointsToChange().add(state.recordKey(collection, uuid), points);
+  const cipher = seriesCipher(state.deps.cipher, collection, uuid);
+  state.writes.pointsToChange().add(state.recordKey(collection, uuid), points, cipher);
   state.writes.buffer.bytes += pointBytes * points.times.length + 100;
+  state.writes.noteBuffered(1);
+}
+
+function bufferBlock(
+  state: TransactionState,
+  collection: CollectionInfo,
+  { uuid }: Target,
+  block: Uint8Array,
+): void {
+  state.mustFit(block.length, 0);
+  state.writes.pointsToChange().addBlock(state.recordKey(collection, uuid), block);
+  state.writes.buffer.bytes += block.length + 100;
   state.writes.noteBuffered(1);
 }
 

@@ -1,6 +1,6 @@
 import { isArray, objectFrom } from '@themisdb/base';
 import { vectorIndex } from '@themisdb/models';
-import type { IndexInfo } from '@themisdb/catalog';
+import { encryptionOf, type IndexInfo } from '@themisdb/catalog';
 import { isMovable, literalValue, operandsOf } from '@themisdb/expression';
 import { builtIn } from '@themisdb/sql';
 import type { Expression, Property } from '../../plan/expression.ts';
@@ -132,8 +132,6 @@ const subtraction = builtIn('-(float8, float8)');
 
 /** Converts filters that compare an attribute with a value known before the search to `Comparison`s. */
 function comparisonsOf({ scan, filters, context }: PathRequest): Expression | undefined {
-  // A vector index cannot evaluate filters on an encrypted collection, because it would compare ciphertext.
-  if (scan.collection.encryption !== undefined) return undefined;
   const comparisons = filters.flatMap((filter) => {
     const ofElements = elementComparison(filter);
     return context.estimator
@@ -143,6 +141,8 @@ function comparisonsOf({ scan, filters, context }: PathRequest): Expression | un
           kind !== 'contains' &&
           steps.length > 0 &&
           !derivedAttributes.includes(steps[0]!) &&
+          // The index would compare ciphertext.
+          encryptionOf(scan.collection, steps[0]!) === undefined &&
           onlyFor === undefined,
       )
       .map((condition) => {

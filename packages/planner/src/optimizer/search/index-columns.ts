@@ -1,6 +1,6 @@
 // A search index can keep columns of short values, with which it filters and returns hits without their records.
 
-import type { IndexInfo } from '@themisdb/catalog';
+import { encryptionOf, type IndexInfo } from '@themisdb/catalog';
 import { isMovable, needsSession } from '@themisdb/expression';
 import { textIndex } from '@themisdb/models';
 import { sameSteps } from '../../plan/attribute-access.ts';
@@ -17,18 +17,18 @@ export function isTextSearch(access: Access): boolean {
   return access.type === 'search' && access.index.type === textIndex.type;
 }
 
-/** Whether attributes suit columns. Indexed texts and vectors are too large, and the shards cannot decrypt. */
+/** Whether attributes suit columns. Indexed texts and vectors are too large, and columns are not encrypted. */
 export function canBeColumns(
   paths: readonly (readonly string[])[],
   { collection }: ScanNode,
   index: IndexInfo,
 ): boolean {
   return (
-    collection.encryption === undefined &&
     paths.length <= columnsMax &&
     paths.every(
       (path) =>
         !derivedAttributes.includes(path[0]!) &&
+        encryptionOf(collection, path[0]!) === undefined &&
         !index.paths.some(({ steps }) => sameSteps(steps, path)),
     )
   );

@@ -79,6 +79,7 @@ export async function openMirrorData(
   const shared = {
     env,
     indexKinds,
+    cipher,
     retention,
     segmentLimits,
     rules: options.rules ?? cipher.rules(rulesWithExpressions(env)),

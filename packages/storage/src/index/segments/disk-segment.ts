@@ -1,4 +1,5 @@
 import { compareBytes, hasCode, type Awaitable, type Reads, PartSize } from '@themisdb/base';
+import type { BlockCipher } from '../../contract/cipher.ts';
 import type {
   Cached,
   CachePriority,
@@ -6,7 +7,7 @@ import type {
   SegmentIndex,
   SlotSet,
 } from '../../contract/search-index.ts';
-import { ownerBytes } from '../../format/keys.ts';
+import { keyText, ownerBytes } from '../../format/keys.ts';
 import type { OwnerRange } from '../memory/record-writes.ts';
 import { Column, pageSlots, type ColumnBuilder } from './column.ts';
 import { blockKey, columnPageKey } from './local-keys.ts';
@@ -24,6 +25,11 @@ export const section = {
   /** One block with the bits of `Deletions`. It is the only block that is ever overwritten. */
   deletions: 253,
 } as const;
+
+export function isSectionOfKind(of: number): boolean {
+  return of < section.deletions;
+}
+
 /** A hit needs one owner of its page, so pages are small. */
 export const ownersPerPage = 64;
 const readAheadBytes = 256 * 1024;
@@ -35,6 +41,7 @@ export interface DiskSegmentDeps {
   /** The prefix of the keys of the blocks. */
   readonly prefix: Uint8Array;
   readonly cache: BlockCache;
+  readonly cipher: BlockCipher | undefined;
   open(blocks: SegmentBlocks): SegmentIndex;
   /** Throws if the index was dropped or replaced, after which the keys may belong to another segment. */
   mustBeCurrent(): void;
@@ -218,9 +225,11 @@ export class DiskSegment implements Segment, SegmentBlocks {
   }
 
   #check(of: number, number: number, value: Uint8Array | undefined): Uint8Array {
-    const bytes = checked(blockKey(this.prefix, of, number), value);
-    if (bytes !== undefined) return bytes;
-    throw this.#deps.damaged(`block ${of}/${number} of segment ${this.info.id}`);
+    const key = blockKey(this.prefix, of, number);
+    const bytes = checked(key, value);
+    if (bytes === undefined)
+      throw this.#deps.damaged(`block ${of}/${number} of segment ${this.info.id}`);
+    return (isSectionOfKind(of) && this.#deps.cipher?.decrypt(keyText(key), bytes)) || bytes;
   }
 }
 

@@ -18,6 +18,8 @@ interface Entry {
 
 export interface BlockCache extends SegmentCache {
   set(key: string | number, value: Cached, priority?: CachePriority): void;
+  /** Removes all entries, which may hold decrypted data, and ignores later ones. */
+  close(): void;
 }
 
 /** The cache and the queues that the search indexes of all shards with one memory budget share. */
@@ -51,9 +53,10 @@ export class NodeResources {
     return this.#cachedBytes;
   }
 
-  /** Returns the part of the cache for a new segment. Its entries age out after the segment is deleted. */
+  /** Returns the part of the cache for a new segment. */
   newCache(): BlockCache {
     const byKey: Entry['byKey'] = new Map();
+    let isClosed = false;
     return {
       get(key) {
         const entry = byKey.get(key);
@@ -62,13 +65,21 @@ export class NodeResources {
       },
       set: (key, value, priority) => {
         const bytes = value.byteLength + String(key).length + entryBytes;
-        if (byKey.has(key) || bytes > this.#cacheBytesMax) return;
+        if (isClosed || byKey.has(key) || bytes > this.#cacheBytesMax) return;
         if (priority === 'low' && !this.#tryMakeRoom(bytes)) return;
         const entry = { byKey, key, value, bytes, isUsed: false };
         byKey.set(key, entry);
         this.#entries.add(entry);
         this.#cachedBytes += bytes;
         this.#evict();
+      },
+      close: () => {
+        isClosed = true;
+        for (const entry of byKey.values()) {
+          this.#entries.delete(entry);
+          this.#cachedBytes -= entry.bytes;
+        }
+        byKey.clear();
       },
     };
   }

@@ -14,8 +14,10 @@ import {
   type IndexInfo,
   type InMemoryStatistics,
   CatalogIndex,
+  isEncryptedSearchIndex,
 } from '@themisdb/catalog';
 import type { CatalogView } from '../../catalog/catalog.ts';
+import type { StoreCipher } from '../../contract/cipher.ts';
 import type { IndexKind } from '../../contract/index-kind.ts';
 import type { IndexOwner } from '../../contract/index-owner.ts';
 import type { IndexKinds } from '../../catalog/index-kinds.ts';
@@ -26,6 +28,7 @@ import { ownerOf, space, spaceOf, type KeySpace } from '../../format/keys.ts';
 import type { ReadViews } from '../../mvcc/read-views.ts';
 import { AdjacencyCache } from '../memory/adjacency-cache.ts';
 import { recordWritesIn, type RecordWrite } from '../memory/record-writes.ts';
+import { segmentsOf, type IndexSegments } from './encrypted-segments.ts';
 import type { SegmentLimits } from './limits.ts';
 import { deletePrefix, LocalKeys } from './local-keys.ts';
 import { NodeResources } from './node-resources.ts';
@@ -38,6 +41,7 @@ export interface SearchIndexesDeps {
   readonly engine: KvEngine;
   /** Given in a mirror. */
   readonly owner?: IndexOwner | undefined;
+  readonly cipher: StoreCipher;
   readonly keys: KeySpace;
   readonly views: ReadViews;
   readonly counters: Counters;
@@ -80,6 +84,8 @@ export class SearchIndexes implements MemoryHolder {
   );
   readonly #byId = new Map<number, Declared & { readonly segmented: SegmentedIndex }>();
   #catalog: CatalogView | undefined;
+  /** During `note`: the catalog after the batch, whose records may use a key that the same batch adds. */
+  #noted: CatalogView | undefined;
   /** Set while stale keys are being deleted. Batches wait for it, because it would delete their journal entries. */
   #clearing: Promise<void> | undefined;
   /** The background work of indexes that were stopped. */
@@ -187,12 +193,14 @@ export class SearchIndexes implements MemoryHolder {
   };
 
   /** Applies the record writes of a batch. `at` is the log index after the batch. */
-  note({ operations, writes }: JournaledBatch, at: number): void {
+  note({ operations, writes }: JournaledBatch, at: number, catalog: CatalogView): void {
+    this.#noted = catalog;
     for (const { index, collection, segmented } of this.#byId.values()) {
       const own = writes.get(collection.id);
       if (linksRecords(operations, collection.id)) this.#outdated.push(index.id);
       else if (own !== undefined) segmented.note(own, at);
     }
+    this.#noted = undefined;
     const { adjacency } = this;
     if (adjacency.isEmpty) return;
     const ids = new Set(adjacency.collectionIds());
@@ -230,7 +238,7 @@ export class SearchIndexes implements MemoryHolder {
 
   /** See `SegmentedIndex.expunge`. */
   async expunge(): Promise<void> {
-    for (const { segmented } of this.#byId.values()) await segmented.expunge();
+    for (const { segmented } of Array.from(this.#byId.values())) await segmented.expunge();
     await this.#clearing;
   }
 
@@ -246,14 +254,14 @@ export class SearchIndexes implements MemoryHolder {
   }
 
   /**
-   * Resolves when the index can be searched on this replica. After the first failure on a full disk, this waits until
+   * Resolves when the index can be searched on this replica, or waits for its key. After the first failure on a full disk, this waits until
    * the engine accepts writes again, as the removal of the index would have to, and makes one more attempt.
    * @throws DISK_FULL if that attempt fails too.
    */
   async loaded(index: IndexInfo): Promise<void> {
     for (let hasRetried = false; ;) {
       const segmented = this.#byId.get(index.id)?.segmented;
-      if (segmented === undefined || segmented.isLoaded) return;
+      if (segmented === undefined || segmented.isLoaded || segmented.lacksKey) return;
       if (segmented.lacksSpace && !hasRetried) {
         hasRetried = true;
         await this.#untilWritable(index);
@@ -325,6 +333,13 @@ export class SearchIndexes implements MemoryHolder {
     return this.#deps.indexKinds.of(index);
   }
 
+  segmentsOf(index: IndexInfo, collection: CollectionInfo): IndexSegments {
+    const { views, cipher } = this.#deps;
+    const newest = (): CollectionInfo =>
+      (this.#noted ?? views.current.catalog).byId(collection.id) ?? collection;
+    return segmentsOf(this.kindOf(index).segments!, index, cipher, newest);
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#deps.memory.leave(this);
@@ -334,11 +349,13 @@ export class SearchIndexes implements MemoryHolder {
     await Promise.all([this.adjacency.close(), this.#clearing, this.#stopped, ...idle]);
   }
 
+  /** An index whose keys are destroyed counts as dropped, which removes it from the disk and from memory. */
   #declaredIn(catalog: CatalogView): Map<number, Declared> {
     const declared = new Map<number, Declared>();
     for (const collection of catalog.lookupStored(this.#searched))
       for (const index of collection.indexes)
-        if (this.#deps.indexKinds.isSearched(index)) declared.set(index.id, { index, collection });
+        if (this.#deps.indexKinds.isSearched(index) && !isDestroyed({ index, collection }))
+          declared.set(index.id, { index, collection });
     return declared;
   }
 
@@ -382,13 +399,13 @@ export class SearchIndexes implements MemoryHolder {
   }
 
   #add(declared: Declared, isStored: boolean): void {
-    const { index } = declared;
+    const { index, collection } = declared;
     const segmented = new SegmentedIndex({
       ...this.#deps,
       ...declared,
       local: this.#local,
       node: this.#node,
-      kind: this.#deps.indexKinds.of(index).segments!,
+      kind: this.segmentsOf(index, collection),
       isStored,
       cleared: this.#clearing ?? Promise.resolve(),
       memoryBytes: () => this.#sealedBytes / Math.max(1, this.#byId.size),
@@ -416,7 +433,8 @@ export class SearchIndexes implements MemoryHolder {
     const { index, collection } = declared;
     const { env, owner } = this.#deps;
     const fields = { collection: collection.name, index: index.name, reason };
-    env.log.write('warn', 'an index is damaged, and is rebuilt from the records', fields);
+    if (!this.#byId.get(index.id)!.segmented.lacksKey)
+      env.log.write('warn', 'an index is damaged, and is rebuilt from the records', fields);
     const message = `index "${index.name}" is damaged and is being rebuilt; try again shortly`;
     this.#remove(
       index.id,
@@ -442,6 +460,11 @@ export class SearchIndexes implements MemoryHolder {
     }
     this.#node.resize();
   }
+}
+
+function isDestroyed({ index, collection }: Declared): boolean {
+  const state = collection.encryption?.keyring?.state;
+  return state === 'destroyed' && isEncryptedSearchIndex(collection, index);
 }
 
 function markerOf(logIndex: number): Uint8Array {

@@ -4,8 +4,9 @@ import { themisError } from '@themisdb/protocol';
 import type { IndexInfo } from '@themisdb/catalog';
 import { closingError } from '../../contract/errors.ts';
 import type { IndexOwner } from '../../contract/index-owner.ts';
-import type { SegmentKind, SegmentSource } from '../../contract/search-index.ts';
+import type { SegmentSource } from '../../contract/search-index.ts';
 import { DiskSegment, section } from './disk-segment.ts';
+import type { IndexSegments } from './encrypted-segments.ts';
 import type { VisibleSegment } from './layout.ts';
 import {
   blockKey,
@@ -39,7 +40,7 @@ export interface SegmentStoreDeps {
   readonly local: LocalKeys;
   readonly node: NodeResources;
   readonly index: IndexInfo;
-  readonly kind: SegmentKind;
+  readonly kind: IndexSegments;
   /** Resolves when the keys of earlier instances of the index are deleted. Nothing is written before. */
   readonly cleared: Promise<void>;
   /** Asks the owner to stop this instance and to rebuild the index from the records. */
@@ -82,6 +83,8 @@ export class SegmentStore {
     this.stopWriting(reason);
     this.#isReadable = false;
     this.kept.close();
+    // Other blocks age out, and still serve the searches that are running.
+    if (this.#deps.kind.cipher !== undefined) for (const { cache } of this.#stored) cache.close();
   }
 
   /** Like `stop`, but searches continue. They fail with `reason` when they find that a block has been deleted. */
@@ -148,7 +151,9 @@ export class SegmentStore {
     const { local, node, index, kind } = this.#deps;
     const id = this.#nextId++;
     const prefix = local.segment(index.id, id);
-    const out = new BlockWriter(prefix, node.writeBytes, (batch) => this.#write(batch));
+    const out = new BlockWriter(prefix, node.writeBytes, kind.cipher, (batch) =>
+      this.#write(batch),
+    );
     try {
       const sources = await this.run(writeOwners(inputs, out));
       if (sources === undefined) throw this.#damaged('an entity is in two segments');
@@ -207,6 +212,7 @@ export class SegmentStore {
       this.#stored.delete(segment);
       this.#deleted.add(segment);
       this.kept.forget(segment);
+      segment.cache.close();
       this.#delete(segment.prefix);
     }
   }
@@ -301,6 +307,7 @@ export class SegmentStore {
       read: (keys) => engine.multiGet(keys, { snapshot: this.kept.snapshotOf(segment) }),
       prefix: local.segment(index.id, info.id),
       cache: node.newCache(),
+      cipher: kind.cipher,
       open: (blocks) => kind.open(index, blocks),
       mustBeCurrent: () => {
         this.mustBeReadable();

@@ -24,6 +24,9 @@
 // Mirror. Only the owner builds, seals and merges, and it ends each build with a sealing. A mirror takes each of its
 // manifests as a restart would, but keeps searching its former layout meanwhile. It has segments in memory of its own.
 //
+// Keys. An index on encrypted attributes stops when it needs a key that the node lacks, and the log goes on. The journal
+// lets a restart with the key catch up. Until then, the index is built again from time to time.
+//
 // Invariants:
 // 1. A snapshot sees each entity in exactly one segment of the layout that serves it.
 // 2. The segments of the manifest, the journal and the records from `position` on together cover all entities.
@@ -61,6 +64,7 @@ import {
 } from './segment-store.ts';
 import { Deletions } from './slot-sets.ts';
 import { indexedAs } from '../../catalog/index-info.ts';
+import { keyErrors } from '../../contract/cipher.ts';
 import { isUnreadable } from '../../contract/errors.ts';
 
 export interface SegmentedIndexDeps extends SegmentStoreDeps, Omit<IndexColumnsDeps, 'index'> {
@@ -107,6 +111,8 @@ export class SegmentedIndex {
   readonly columns: IndexColumns;
   /** Whether the index holds all entities. Searches wait until then. */
   isLoaded = false;
+  /** Whether the index has stopped because of a missing key. */
+  lacksKey = false;
   readonly #deps: SegmentedIndexDeps;
   readonly #prefix: Uint8Array;
   #layout: Layout;
@@ -208,11 +214,25 @@ export class SegmentedIndex {
     const active = this.#active;
     this.#writtenAt = at;
     this.#isIdle = false;
-    for (const write of writes) {
-      if ('key' in write) active.write(write, at);
-      else active.clear(write, at);
-      this.#hasCleared ||= !('key' in write);
+    try {
+      for (const write of writes) {
+        if ('key' in write) active.write(write, at);
+        else active.clear(write, at);
+        this.#hasCleared ||= !('key' in write);
+      }
+    } catch (error) {
+      if (!hasCode(error, ...keyErrors)) throw error;
+      this.#waitForKey(error);
     }
+  }
+
+  #waitForKey(error: Error): void {
+    const { env, collection, index } = this.#deps;
+    const fields = { collection: collection.name, index: index.name, error: String(error) };
+    env.log.write('warn', 'an index cannot be searched without its key', fields);
+    this.lacksKey = true;
+    this.stop(error);
+    this.#timer = env.timers.after(unrepairedRetryMs, () => this.#deps.onDamaged(String(error)));
   }
 
   /** Starts the background work that is due. Call this after the view of a noted batch is published. */
@@ -288,6 +308,8 @@ export class SegmentedIndex {
 
   /** Rewrites the segments with deleted entities, and resolves when the old ones are deleted. */
   async expunge(): Promise<void> {
+    // Without the key, the segments cannot be rewritten, but they can be deleted.
+    if (this.lacksKey) return this.#deps.onDamaged('it holds deleted entities, and lacks its key');
     const waitWhile = async (isBusy: () => boolean): Promise<void> => {
       for (this.store.mustBeCurrent(); isBusy(); this.store.mustBeCurrent())
         await this.#deps.env.timers.sleep(expungePollMs);
@@ -513,6 +535,7 @@ export class SegmentedIndex {
         return await work();
       } catch (error) {
         if (this.store.isStopped) return;
+        if (hasCode(error, ...keyErrors)) return this.#waitForKey(error);
         const mayPass = hasCode(error, 'DISK_FULL', 'DISK_IO');
         const fields = { collection: collection.name, index: index.name, error: String(error) };
         if (!hasCode(error, 'STORE_FAILED'))

@@ -227,8 +227,8 @@ export class ShardIndexReader {
   }
 
   #scanned(view: ReadView, index: IndexInfo, changes: readonly EntityChange[]): ScannedSearch {
-    const empty = this.#context.searchIndexes.kindOf(index).segments!.create(index);
     const collection = view.catalog.byId(index.collectionId)!;
+    const empty = this.#context.searchIndexes.segmentsOf(index, collection).create(index);
     return new ScannedSearch(this.#context, view.snapshot(), collection, empty, changes);
   }
 

@@ -1,8 +1,9 @@
 import { ByteWriter, type Reads } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
+import type { BlockCipher } from '../../contract/cipher.ts';
 import type { SegmentOutput, SegmentSource, SlotSet } from '../../contract/search-index.ts';
-import { ownerBytes } from '../../format/keys.ts';
-import { ownersPerPage, section } from './disk-segment.ts';
+import { keyText, ownerBytes } from '../../format/keys.ts';
+import { isSectionOfKind, ownersPerPage, section } from './disk-segment.ts';
 import { blockKey } from './local-keys.ts';
 import type { OwnerPage, Segment } from './segment.ts';
 import { withChecksum } from './stored-state.ts';
@@ -16,6 +17,7 @@ export class BlockWriter implements SegmentOutput {
   bytes = 0;
   readonly memoryBytes: number;
   readonly #prefix: Uint8Array;
+  readonly #cipher: BlockCipher | undefined;
   readonly #write: (operations: readonly KvOperation[]) => Promise<void>;
   #batch: KvOperation[] = [];
   #bytesWritten = 0;
@@ -23,15 +25,18 @@ export class BlockWriter implements SegmentOutput {
   constructor(
     prefix: Uint8Array,
     memoryBytes: number,
+    cipher: BlockCipher | undefined,
     write: (operations: readonly KvOperation[]) => Promise<void>,
   ) {
     this.#prefix = prefix;
     this.memoryBytes = memoryBytes;
+    this.#cipher = cipher;
     this.#write = write;
   }
 
-  *put(of: number, number: number, bytes: Uint8Array): Reads<void> {
+  *put(of: number, number: number, given: Uint8Array): Reads<void> {
     const key = blockKey(this.#prefix, of, number);
+    const bytes = (isSectionOfKind(of) && this.#cipher?.encrypt(keyText(key), given)) || given;
     this.#batch.push({ type: 'put', key, value: withChecksum(key, bytes) });
     this.bytes += key.length + bytes.length + 4;
     if (this.bytes - this.#bytesWritten >= batchBytes) yield* this.flush();

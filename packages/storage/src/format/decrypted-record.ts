@@ -1,10 +1,11 @@
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { encryptionOf, type AttributePath, type CollectionInfo } from '@themisdb/catalog';
-import { valueOfPath, type PathReader, type StoredRecord, type Timestamp } from '@themisdb/storage';
-import type { DocumentCipher } from './document-cipher.ts';
+import type { StoreCipher } from '../contract/cipher.ts';
+import type { StoredRecord, Timestamp } from '../contract/transaction.ts';
+import { valueOfPath, type PathReader } from './codec/path-reader.ts';
 
-export type Decrypter = Pick<DocumentCipher, 'decrypt' | 'decryptValue'>;
+export type Decrypter = Pick<StoreCipher, 'decrypt' | 'decryptValue'>;
 
 /** An entity whose encrypted attributes are decrypted when they are read. */
 export class DecryptedRecord implements StoredRecord {

@@ -7,7 +7,6 @@ import {
   testRootKeys,
   withDatabase,
   type TestDatabase,
-  type TestDatabaseOptions,
 } from '@themisdb/database/testing';
 import { TestConnection } from '@themisdb/sql-session/testing';
 import { verify } from '@themisdb/storage';
@@ -72,8 +71,10 @@ const readsOfPoints = [
 ];
 const queries = [...searches, ...readsOfPoints];
 
-async function resultsOf(on: TestDatabase | TestConnection): Promise<string[]> {
-  const connection = on instanceof TestConnection ? on : new TestConnection(on.open);
+const resultsOf = ({ open }: TestDatabase): Promise<string[]> =>
+  resultsOn(new TestConnection(open));
+
+async function resultsOn(connection: TestConnection): Promise<string[]> {
   const results = [];
   for (const query of queries) results.push(await connection.must(query));
   return results;
@@ -122,7 +123,10 @@ describe.for([1, 3])('%i shards', (shards) => {
       plain: TestDatabase,
       onBoth: (sql: string) => Promise<void>,
     ) => Promise<void>,
-    { isLate = false, ...more }: TestDatabaseOptions & { readonly isLate?: boolean } = {},
+    {
+      isLate = false,
+      ...more
+    }: { readonly isLate?: boolean; readonly indexMemory?: MemoryBudget } = {},
   ): Promise<void> {
     return withDatabase(options, async (plain) => {
       const encrypted = await openTestDatabase(plain.env, { ...options, ...more });
@@ -143,14 +147,14 @@ describe.for([1, 3])('%i shards', (shards) => {
       const [a, b] = [new TestConnection(encrypted.open), new TestConnection(plain.open)];
       for (const search of searches)
         expect(await a.must(`EXPLAIN ${search}`), search).toMatch(/nearest|matches|within|search/i);
-      expect(await resultsOf(a)).toEqual(await resultsOf(b));
+      expect(await resultsOn(a)).toEqual(await resultsOn(b));
       expect(await leaksIn(encrypted, await secretsOf(plain))).toBe(0);
 
       for (const each of [a, b]) await each.must(`BEGIN; ${change}; ${insert(121, 125)}`);
-      expect(await resultsOf(a)).toEqual(await resultsOf(b));
+      expect(await resultsOn(a)).toEqual(await resultsOn(b));
       for (const each of [a, b]) await each.must('COMMIT');
       await onBoth(insert(126, 170));
-      expect(await resultsOf(a)).toEqual(await resultsOf(b));
+      expect(await resultsOn(a)).toEqual(await resultsOn(b));
       expect(await leaksIn(encrypted, await secretsOf(plain))).toBe(0);
       expect((await verify(...encrypted.stores.values())).faults).toEqual([]);
     }),
@@ -183,7 +187,7 @@ describe.for([1, 3])('%i shards', (shards) => {
 
       const running = await openTestDatabase(plain.env, options);
       await restoreIntoRunning(running, again, { namespace: 'default', as: 'copy' });
-      expect(await resultsOf(new TestConnection(running.open, unrestricted, 'copy'))).toEqual(
+      expect(await resultsOn(new TestConnection(running.open, unrestricted, 'copy'))).toEqual(
         expected,
       );
       await running.open.close();

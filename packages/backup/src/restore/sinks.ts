@@ -217,7 +217,7 @@ export class CollectionSink implements RowSink {
         times.slice(from),
         values.slice(from).map((value) => value ?? NaN),
       );
-    const block = new Uint8Array(Buffer.from(encrypted.block, 'base64'));
+    const block = Uint8Array.from(atob(encrypted.block), (each) => each.charCodeAt(0));
     if (hasServerKeys(this.#target)) {
       const plain = decryptPoints(this.#database.cipher, this.#source, encrypted.series, block);
       return put(times.slice(from), Array.from(plain.values.subarray(from)));

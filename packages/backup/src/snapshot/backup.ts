@@ -34,6 +34,7 @@ import {
   assert,
   ByteWriter,
   makeObject,
+  toBase64,
   withDigits,
   type Value,
   type ValueObject,
@@ -658,7 +659,7 @@ function backedUpPoints(
   const { _key, ...tags } = withoutDerived(document);
   const times = Array.from(points.times);
   if ('block' in points) {
-    const block = Buffer.from(points.block).toString('base64');
+    const block = toBase64(points.block);
     return { tags, times, values: [], encrypted: { series, block } };
   }
   return {

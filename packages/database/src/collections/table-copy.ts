@@ -44,12 +44,10 @@ export async function loadCopy(
   ).length;
   for (const ringRanges of count < thresholds.copiedInPartsRowsMin ? [undefined] : partsOf(old))
     await runTransaction(store, { isolation: 'snapshot' }, async (transaction) => {
-      const loader = transaction
-        .writer(target)
-        .beginLoad({
-          ...conversion.loadOptions,
-          checkSize: (bytes) => session.database.diskLimits.mustFitLoad(session.caller, bytes),
-        });
+      const loader = transaction.writer(target).beginLoad({
+        ...conversion.loadOptions,
+        checkSize: (bytes) => session.database.diskLimits.mustFitLoad(session.caller, bytes),
+      });
       try {
         for await (const rows of inSmallBatches(reader.scan({ ringRanges }), { addedBytes })) {
           await conversion.load(loader, rows);

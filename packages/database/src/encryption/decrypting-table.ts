@@ -128,7 +128,7 @@ export class DecryptingReader implements TableReader {
       yield batch.map((record) => this.#decryption.decrypted(record)!);
   }
 
-  /** Decrypted values are never cached. */
+  /** Decrypted columns are never cached. */
   scanColumns(
     paths: readonly ColumnPath[],
     readsRecords?: boolean,
@@ -271,12 +271,12 @@ export class DecryptingWriter implements TableWriter {
   }
 
   readonly putPoints: TableWriter['putPoints'] = async (series) => {
-    mustHavePlaintext(this.#decryption);
+    this.#decryption.mustDecrypt();
     return await this.#inner.putPoints(series);
   };
 
   readonly removePoints: TableWriter['removePoints'] = async (points) => {
-    mustHavePlaintext(this.#decryption);
+    this.#decryption.mustDecrypt();
     return await this.#inner.removePoints(points);
   };
 

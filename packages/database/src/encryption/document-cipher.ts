@@ -21,6 +21,7 @@ import type { RulesFactory, Rule, StoreCipher } from '@themisdb/storage';
 import { mustBeEncrypted } from './client-encrypted.ts';
 import { Keyrings, tokenKeysOf } from './keyrings.ts';
 import { mustBeUniqueUnderOldKeys } from './mixed-tokens.ts';
+import { PlaintextCache } from './plaintext-cache.ts';
 import { decodePlaintext, encodePlaintext } from './plaintext-codec.ts';
 
 /**
@@ -34,6 +35,7 @@ type KeyedTokens = IndexedTokens & { readonly key: number };
  */
 export class DocumentCipher implements StoreCipher {
   readonly keyrings: Keyrings;
+  readonly #cache = new PlaintextCache();
 
   /** Without root keys, every operation that needs one fails with ENCRYPTION_KEY_MISSING. */
   constructor(readRoots: (() => RootKeys) | undefined) {
@@ -92,15 +94,23 @@ export class DocumentCipher implements StoreCipher {
   decryptValue(collection: CollectionInfo, uuid: Uuid, name: string, stored: Value): Value {
     if (stored === null || encryptionOf(collection, name) === undefined) return stored;
     const encrypted = isObject(stored) ? stored[ciphertextName] : undefined;
+    // This also keeps a destroyed key from reaching the cache.
+    const cipher = this.keyrings.cipherOf(collection);
     const text =
       typeof encrypted === 'string'
-        ? this.keyrings.cipherOf(collection).decrypt(placeOf(collection, uuid, name), encrypted)
+        ? this.#cache.get({ collection, uuid, name }, encrypted, () =>
+            cipher.decrypt(placeOf(collection, uuid, name), encrypted),
+          )
         : undefined;
     if (text !== undefined) return decodePlaintext(collection, text);
     throw themisError('ENCRYPTION_KEY_MISSING', {
       message: `no key of this server decrypts ${name} of an entity in ${shownNameOf(collection)}`,
       details: { collection: collection.name, uuid },
     });
+  }
+
+  clearCache(): void {
+    this.#cache.clear();
   }
 
   encryptBlock(collection: CollectionInfo, place: string, bytes: Uint8Array): Uint8Array {

@@ -15,6 +15,8 @@ export interface StoreCipher {
   encryptBlock(collection: CollectionInfo, place: string, bytes: Uint8Array): Uint8Array;
   /** The result has a buffer of its own. */
   decryptBlock(collection: CollectionInfo, place: string, bytes: Uint8Array): Uint8Array;
+  /** Forgets the decrypted values of the attributes with a search index. It never throws. */
+  clearCache(): void;
 }
 
 /** The methods of a `StoreCipher` for the blocks of one series or index. */
@@ -36,4 +38,5 @@ export const withoutKeys: StoreCipher = {
   decryptValue: lacksKey,
   encryptBlock: lacksKey,
   decryptBlock: lacksKey,
+  clearCache: () => undefined,
 };

@@ -239,6 +239,7 @@ export class SearchIndexes implements MemoryHolder {
   /** See `SegmentedIndex.expunge`. */
   async expunge(): Promise<void> {
     for (const { segmented } of Array.from(this.#byId.values())) await segmented.expunge();
+    this.#deps.cipher.clearCache();
     await this.#clearing;
   }
 
@@ -423,7 +424,8 @@ export class SearchIndexes implements MemoryHolder {
   }
 
   #remove(id: number, reason?: Error): void {
-    const { index, segmented } = this.#byId.get(id)!;
+    const { index, collection, segmented } = this.#byId.get(id)!;
+    if (isEncryptedSearchIndex(collection, index)) this.#deps.cipher.clearCache();
     segmented.stop(reason ?? replacedError(index));
     this.#stopped = this.#stopped.then(() => segmented.idle());
     this.#byId.delete(id);

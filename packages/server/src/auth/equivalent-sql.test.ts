@@ -278,7 +278,7 @@ const otherRoutes: Record<string, RegExp> = {
   'SQL has no equivalent; see hidden-row.test.ts': /^GET \/(changefeed(\/stream)?|notifications)$/,
 };
 /** No GRANT on a table gives these permissions. routes-by-role.test.ts covers their routes. */
-const unrelatedPermission = /^(public$|query:manage$|(access|audit|server):)/;
+const unrelatedPermission = /^(public$|query:manage$|entity:erase$|(access|audit|server):)/;
 
 type Grpc = ReturnType<typeof connectGrpc>;
 type GrpcCall = (db: Grpc, options: { headers: Record<string, string> }) => Promise<unknown>;

@@ -24,7 +24,6 @@ export {
   type ExternalKey,
   type IssueOptions,
 } from './issue.ts';
-export { keyedHash } from './keyed-hash.ts';
 export { RootKeys, type RootKeyName } from './root-keys.ts';
 export { normalSerial, readCertificates, readRevokedSerials } from './pem.ts';
 export { nodeProfileError, nodeProfile, shardNumberOf, type Profile } from './profile.ts';

@@ -53,6 +53,11 @@ test(
     expect(output).toContain(`"statements":["ALTER TABLE orders SET (shard_key = 'tenant')"]`);
     expect(output).toContain('Placement: divided by tenant (orders)');
     expect(output).toContain('Placement: whole on shard-001 (products)');
+    const states = output.slice(output.lastIndexOf(' checksum ')).match(/^ +shard-.*$/gm);
+    expect(
+      states?.every((state) => state.endsWith('sound')),
+      output,
+    ).toBe(true);
     const [readers, keyed, shrunk] = output.split(/^ +shard +tokens.*$/m).slice(1);
     expect(readers).toMatch(/shard-001 .* 1, 2, 3, 4, 5, 6, 7, 8, 9, 10$/m);
     expect(readers).not.toContain('shard-002');

@@ -17,7 +17,6 @@ import {
   sqlKindOf,
   type CollectionInfo,
 } from '@themisdb/catalog';
-import { keyedHash } from '@themisdb/pki';
 import {
   looksLikeUrn,
   parseUrn,
@@ -42,6 +41,7 @@ import { mustCatalogEntry } from '../lookup/must-collection.ts';
 import { checkKey } from '../lookup/reference.ts';
 import { onLeaders, type Session } from '../session/session.ts';
 import { PersonSearch } from './find-person.ts';
+import { keyedHash } from './keyed-hash.ts';
 import {
   changeErasureRecord,
   readErasureRecords,

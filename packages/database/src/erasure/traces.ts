@@ -15,8 +15,8 @@ import {
   type Row,
   type Table,
 } from '@themisdb/models';
-import { keyedHash } from '@themisdb/pki';
 import { formatTimestamp, type Eraser } from '@themisdb/storage';
+import { keyedHash } from './keyed-hash.ts';
 
 /**
  * What a hash can stand for:

@@ -203,6 +203,7 @@ export const bodies: Readonly<Record<string, readonly string[]>> = {
     `{"items": [⟨{"collection": "docs", "entity": {"a": [${'{},'.repeat(500)}#]}},⟩{"ref": "docs/k", "entity": {}}]}`,
     '{"items": [⟨{"collection": "t", "entity": {"id": -1}},⟩{"ref": "docs/k", "entity": {}}]}',
   ],
+  'POST /erasures': ['{"collection": "docs", "key": "k⟨w⟩", "dry_run": true}'],
   'POST /batch/delete': ['{"items": [⟨"docs/k#",⟩"docs/k"]}'],
   'POST /collections/docs/import?on_duplicate=update': [entity, '⟨\n⟩{}', '⟪x\n⟫{}'],
   'POST /query/aql': [

@@ -33,7 +33,9 @@ import type { SegmentLimits } from './limits.ts';
 import { deletePrefix, LocalKeys } from './local-keys.ts';
 import { NodeResources } from './node-resources.ts';
 import { replacedError } from './segment-store.ts';
-import { SegmentedIndex } from './segmented-index.ts';
+import { MirroredIndex } from './mirrored-index.ts';
+import { OwnedIndex } from './owned-index.ts';
+import type { SegmentedIndex } from './segmented-index.ts';
 import { encodeJournal, withChecksum } from './stored-state.ts';
 
 export interface SearchIndexesDeps {
@@ -178,7 +180,10 @@ export class SearchIndexes implements MemoryHolder {
       if (writes.some(clears)) {
         this.#remove(id);
         this.#add({ index, collection }, false);
-      } else if (writes.some((write) => 'key' in write && equalBytes(write.key, manifest)))
+      } else if (
+        segmented instanceof MirroredIndex &&
+        writes.some((write) => 'key' in write && equalBytes(write.key, manifest))
+      )
         segmented.followManifest();
     }
   }
@@ -236,9 +241,10 @@ export class SearchIndexes implements MemoryHolder {
     if (!this.#isClosed) this.#startAgain(hadIndexes);
   }
 
-  /** See `SegmentedIndex.expunge`. */
+  /** See `OwnedIndex.expunge`. */
   async expunge(): Promise<void> {
-    for (const { segmented } of Array.from(this.#byId.values())) await segmented.expunge();
+    for (const { segmented } of Array.from(this.#byId.values()))
+      if (segmented instanceof OwnedIndex) await segmented.expunge();
     this.#deps.cipher.clearCache();
     await this.#clearing;
   }
@@ -401,7 +407,7 @@ export class SearchIndexes implements MemoryHolder {
 
   #add(declared: Declared, isStored: boolean): void {
     const { index, collection } = declared;
-    const segmented = new SegmentedIndex({
+    const segmented = new (this.#deps.owner === undefined ? OwnedIndex : MirroredIndex)({
       ...this.#deps,
       ...declared,
       local: this.#local,

@@ -84,6 +84,10 @@ export class Lease {
     return this.#peak;
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   /** Whether the quota's total is exceeded, or the share of this lease, its credential or its user. */
   get isOverdrawn(): boolean {
     const { free, ratio, users, credentials } = this.#ledger;
@@ -122,6 +126,11 @@ export class Lease {
     if (amount === 0 || this.#isClosed) return;
     this.#used += amount;
     if (this.#used > this.#peak) this.#peak = this.#used;
+    this.take(amount);
+  }
+
+  /** Takes an amount that was added from the quota. */
+  protected take(amount: number): void {
     this.#ledger.free -= amount;
     if (this.#holder === undefined) return;
     this.#ledger.users.add(this.#holder.user, amount);

@@ -10,7 +10,6 @@ import { fieldsOf, Values } from '@themisdb/columnar';
 import { routingParameterOf, type RoutingParameter } from '@themisdb/planner';
 import { validatedError } from '@themisdb/storage';
 import { ActiveQuery } from './active-query.ts';
-import { HeldMemory } from './exec/memory.ts';
 import { SubqueryTooLarge } from './exec/subquery.ts';
 import type { ActiveQueryDeps, QueryHost } from './query-host.ts';
 import { bytesOf, checkRows, mustStillRead, pinSnapshot, renewDeadline } from './result-limits.ts';
@@ -80,13 +79,13 @@ export class ReadingQuery extends ActiveQuery {
         const batchBytes = this.#batchBytes;
         let pending: Value[] = [];
         // A batch stays charged to the query until the consumer asks for the next one.
-        const held = new HeldMemory(execution.memory);
+        const held = execution.memory.open();
         try {
           for await (const batch of source.batches()) {
             checkRows(this.rowsDelivered + pending.length + batch.length, plan, deps);
             held.charge(bytesOf(batch));
             pending = pending.length === 0 ? batch : pending.concat(batch);
-            while (pending.length >= batchSize || (pending.length > 0 && held.bytes > batchBytes)) {
+            while (pending.length >= batchSize || (pending.length > 0 && held.used > batchBytes)) {
               if (this.#ownsTransaction && !isStrict && this.rowsDelivered === 0)
                 await pinSnapshot(transaction, plan, request.namespace, execution);
               const validating = this.#validate(isStrict);
@@ -97,7 +96,9 @@ export class ReadingQuery extends ActiveQuery {
               this.resume();
               renewDeadline(deps, this.host);
               mustStillRead(plan, transaction);
-              held.release((held.bytes * ready.length) / (ready.length + pending.length));
+              held.release(
+                Math.round((held.used * ready.length) / (ready.length + pending.length)),
+              );
             }
           }
           const validating = this.#validate(isStrict);

@@ -54,7 +54,7 @@ export class Account extends Lease {
    */
   charge(bytes: number, what?: string): void {
     if (bytes <= 0 || this.used + bytes <= (this.kind.guaranteedBytes ?? 0)) this.add(bytes);
-    else if (!this.tryCharge(bytes)) throw this.kind.refusal(this, bytes, what);
+    else if (!super.tryCharge(bytes)) throw this.refusal(bytes, what);
   }
 
   /** Charges or releases the difference to what the account holds. */
@@ -62,17 +62,22 @@ export class Account extends Lease {
     this.charge(bytes - this.used);
   }
 
-  release(bytes: number): void {
+  /** Releases everything, or the given part of it. */
+  release(bytes: number = this.used): void {
     this.add(-bytes);
   }
 
-  override add(amount: number): void {
-    const before = this.used;
-    super.add(amount);
+  protected refusal(bytes: number, what?: string): Error {
+    return this.kind.refusal(this, bytes, what);
+  }
+
+  protected override take(amount: number): void {
+    super.take(amount);
     const root = this.#root;
     const { used } = this;
-    root.#totalBytes += used - before;
+    const before = used - amount;
+    root.#totalBytes += amount;
     if (before < largeBytes && used >= largeBytes) (root.#large ??= new Set()).add(this);
-    else if (before >= largeBytes && used < largeBytes) root.#large!.delete(this);
+    else if (before >= largeBytes && used < largeBytes) root.#large?.delete(this);
   }
 }

@@ -1,7 +1,7 @@
 import { thresholds, type Value } from '@themisdb/base';
 import { Columns, Numbers } from '@themisdb/columnar';
 import type { AnyBatch, AnyBatches, Batch, Batches, Row, Execution } from './operator.ts';
-import { estimateBatchBytes, type HeldMemory } from './memory.ts';
+import { estimateBatchBytes, type QueryAccount } from './memory.ts';
 
 export function asColumns(batch: AnyBatch): Columns {
   return batch instanceof Columns ? batch : Columns.of(batch);
@@ -65,9 +65,9 @@ export class ReadAhead {
   /** Whether `batches` has all that remains of the input. */
   hasEnded = false;
   readonly #input: AnyBatches;
-  readonly #held: HeldMemory;
+  readonly #held: QueryAccount;
 
-  constructor(input: AnyBatches, held: HeldMemory) {
+  constructor(input: AnyBatches, held: QueryAccount) {
     this.#input = input;
     this.#held = held;
   }

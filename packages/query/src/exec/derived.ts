@@ -9,7 +9,6 @@ import {
 } from '@themisdb/expression';
 import { openColumns, openResults, rebatch, streamOf, type Chain } from './chain.ts';
 import { mapRows } from './map-rows.ts';
-import { HeldMemory } from './memory.ts';
 import type { AnyBatches, ColumnOperator, Row, Execution } from './operator.ts';
 import type { Reader, Source } from './scans/scan.ts';
 import { asColumns, asRows, LikeInput, rowsOf } from './batches.ts';
@@ -87,7 +86,7 @@ async function* rounds(
   outer: Row,
   run: Execution,
 ): AsyncGenerator<Value[], void> {
-  const held = new HeldMemory(run.memory);
+  const held = run.memory.open();
   const seen = new KeySet();
   const scratch = outer.slice();
   const { spools } = run;

@@ -3,7 +3,6 @@ import { Coded, Columns, concat, Constant, vectorOf, type Vector } from '@themis
 import { themisError } from '@themisdb/protocol';
 import { integersBetween, type Evaluate, type EvaluationContext } from '@themisdb/expression';
 import { rowsOf } from './batches.ts';
-import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batch, ColumnOperator, Row, Execution } from './operator.ts';
 import type { Calculation } from './vectors/calculation.ts';
 
@@ -64,7 +63,7 @@ async function* enumerateRows(
   run: Execution,
   column?: Calculation,
 ): AnyBatches {
-  const held = new HeldMemory(run.memory);
+  const held = run.memory.open();
   let out: Batch = [];
   let wanted = Math.min(firstBatchRows, run.batchRows);
   try {

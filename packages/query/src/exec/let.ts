@@ -3,7 +3,7 @@ import type { Value } from '@themisdb/base';
 import type { CodeCaller } from '@themisdb/storage';
 import type { LetNode } from '@themisdb/planner';
 import { type Evaluate, identityKey, valueBytes } from '@themisdb/expression';
-import { HeldMemory } from './memory.ts';
+import type { QueryAccount } from './memory.ts';
 import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Execution } from './operator.ts';
 import { rowsOf } from './batches.ts';
 import { resultsOf, type RememberedResults } from './remembered-results.ts';
@@ -30,7 +30,7 @@ async function* computeRows(
 ): AnyBatches {
   // The computed values stay charged until the next operator has consumed their batch. An operator that keeps them
   // longer must charge for them itself.
-  const held = new HeldMemory(run.memory);
+  const held = run.memory.open();
   try {
     for await (const batch of input) {
       const vector = batch instanceof Columns ? await calculation.tryVector(batch, run) : undefined;
@@ -56,7 +56,7 @@ async function computeSome(
   rows: readonly Row[],
   register: number,
   value: Evaluate,
-  held: HeldMemory,
+  held: QueryAccount,
   run: Execution,
 ): Promise<number> {
   const { pausable } = run;
@@ -70,7 +70,7 @@ async function computeSome(
     if (pausable.mustPause && (await run.advance(i)) === i) i--;
     else {
       held.charge(run.memory.takeTransient());
-      if (held.bytes >= 4 * run.memory.blockBytes) return i + 1;
+      if (held.used >= 4 * run.memory.blockBytes) return i + 1;
     }
   }
   held.charge(run.memory.takeTransient());
@@ -127,7 +127,7 @@ async function* callForBatches(
   value: Evaluate,
   run: Execution,
 ): Batches {
-  const [held, caller] = [new HeldMemory(run.memory), codeCallerOf(run)];
+  const [held, caller] = [run.memory.open(), codeCallerOf(run)];
   try {
     for await (const batch of input) {
       let ready: Row[] = [];
@@ -165,7 +165,7 @@ async function* callForRows(
   run: Execution,
 ): Batches {
   const remembered = resultsOf(node, run);
-  const [held, caller] = [new HeldMemory(run.memory), codeCallerOf(run, remembered)];
+  const [held, caller] = [run.memory.open(), codeCallerOf(run, remembered)];
   /** The rows that have got their result without a call. */
   const ready: Row[] = [];
   try {

@@ -1,142 +1,72 @@
-import type { Account } from '@themisdb/base';
-import { themisError, memoryRefusal } from '@themisdb/protocol';
+import { Account, type Holder, type Quota } from '@themisdb/base';
+import { accountKinds, themisError, memoryRefusal } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/expression';
 import { isRecord, recordBytes } from './scans/materialize.ts';
-import type { Batch, MemoryMeter, Row } from './operator.ts';
+import type { Batch, Row } from './operator.ts';
 
 const blockBytesMin = 16 * 1024;
 const blockBytesMax = 256 * 1024;
 
-/** Adds the limit of a query, and its decisions to spill, to the account of its statement. */
-export class QueryMemory implements MemoryMeter {
-  readonly limit: number;
-  readonly blockBytes: number;
-  readonly #account: Account;
-  readonly #spillThreshold: number | undefined;
-  #held = 0;
-  /**
-   * The bytes that expressions have allocated since the last call of `Execution.checkpoint`. The count is
-   * reset at each call. By then, each value is either garbage or kept by an operator, which charges for
-   * it separately.
-   */
+export interface MemorySettings {
+  readonly pool: Quota;
+  readonly holder?: Holder | undefined;
+  readonly memoryLimit: number;
+  /** Undefined if the engine cannot spill. */
+  readonly spill?: { readonly thresholdBytes: number } | undefined;
+}
+
+/**
+ * The account of a running query, or of one of its operators. An operator's bytes count as those of its query, which has a limit
+ * of its own, and releases them at its end. Sizes are estimates, intended to stop runaway queries rather than to be exact.
+ */
+export class QueryAccount extends Account {
+  readonly #settings: MemorySettings;
+  readonly #query: QueryAccount;
   #transient = 0;
-  #peak = 0;
-  #isClosed = false;
 
-  /** `spillThreshold` is `QueryLimits.spillThresholdBytes`, or undefined if the engine cannot spill. */
-  constructor(limit: number, account: Account, spillThreshold: number | undefined) {
-    this.limit = limit;
-    this.#account = account;
-    this.#spillThreshold = spillThreshold;
-    const bytes = Math.min(Math.max(blockBytesMin, Math.floor(limit / 128)), blockBytesMax);
-    this.blockBytes = Math.min(bytes, spillThreshold ?? bytes);
+  constructor(settings: MemorySettings, parent?: Account, query?: QueryAccount) {
+    super(settings.pool, accountKinds.statement, settings.holder, parent);
+    this.#settings = settings;
+    this.#query = query ?? this;
   }
 
-  get used(): number {
-    return this.#held;
+  /** Opens the account of an operator. */
+  open(): QueryAccount {
+    return new QueryAccount(this.#settings, this, this.#query);
   }
 
-  get transient(): number {
-    return this.#transient;
+  get limit(): number {
+    return this.#settings.memoryLimit;
   }
 
-  get peak(): number {
-    return this.#peak;
-  }
-
-  charge(bytes: number): void {
-    if (this.#isClosed) return;
-    this.#held += bytes;
-    this.#account.add(bytes);
-    this.#check();
+  /** The estimated size of the rows that are written to disk together. */
+  get blockBytes(): number {
+    const bytes = Math.min(Math.max(blockBytesMin, Math.floor(this.limit / 128)), blockBytesMax);
+    return Math.min(bytes, this.#settings.spill?.thresholdBytes ?? bytes);
   }
 
   /**
+   * Whether an operator that holds `held` bytes may take `extra` more. If not, it must spill. Always true if the engine cannot
+   * spill, in which case `charge` enforces the limit.
+   *
    * An operator may hold as much as remains free, within the query's limit and its share of the pool. The first large
    * operator thus gets half of the memory, the next one a quarter, and some is always left for the rows in flight.
    *
    * Concurrent queries would halve that remainder again and again, although each of them has rows in flight. The memory
    * of the others therefore counts one and a half times, which leaves a third of a caller's share for those rows.
    */
-  fits(held: number, extra: number): boolean {
+  fits(extra = 0, held: number = this.used): boolean {
+    const { spill } = this.#settings;
     const wanted = held + extra;
-    if (wanted <= this.blockBytes || this.#spillThreshold === undefined || this.#isClosed)
-      return true;
-    const account = this.#account;
-    const reserve = (account.quota.used - account.used) / 2;
-    const room = Math.min(this.limit - this.#held - this.#transient, account.room - reserve);
-    return wanted <= Math.min(room - extra, this.#spillThreshold);
-  }
-
-  chargeTransient(given: number): void {
-    if (this.#isClosed) return;
-    // A returned charge may already have been reset.
-    const bytes = Math.max(given, -this.#transient);
-    this.#transient += bytes;
-    // Charge the shared pool too. The expression may be paused while it holds this memory, and other
-    // queries run in the meantime.
-    this.#account.add(bytes);
-    this.#check();
-  }
-
-  /** Resets and returns the transient bytes. A caller that retains the values must charge them again. */
-  takeTransient(): number {
-    const bytes = this.#transient;
-    this.#transient = 0;
-    this.#account.add(-bytes);
-    return bytes;
-  }
-
-  release(bytes: number): void {
-    if (this.#isClosed) return;
-    this.#held -= bytes;
-    this.#account.add(-bytes);
-  }
-
-  /** Releases all memory. Later releases by operators have no effect. */
-  close(): void {
-    this.release(this.#held);
-    this.takeTransient();
-    this.#isClosed = true;
-  }
-
-  #check(): void {
-    const bytes = this.#held + this.#transient;
-    if (bytes > this.#peak) this.#peak = bytes;
-    if (bytes > this.limit) throw overLimit(this.limit);
-    if (this.#account.isOverdrawn) throw this.#refusal();
-  }
-
-  #refusal(): Error {
-    return memoryRefusal(this.#account, 0, () => overLimit(this.limit));
-  }
-}
-
-/** The memory that one operator stream holds across batches. It is released when the stream ends. */
-export class HeldMemory {
-  readonly #meter: MemoryMeter;
-  #bytes = 0;
-
-  constructor(meter: MemoryMeter) {
-    this.#meter = meter;
-  }
-
-  charge(bytes: number): void {
-    this.#bytes += bytes;
-    this.#meter.charge(bytes);
-  }
-
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  /** See `MemoryMeter.fits`. */
-  fits(extra = 0): boolean {
-    return this.#meter.fits(this.#bytes, extra);
+    const query = this.#query;
+    if (spill === undefined || wanted <= this.blockBytes || query.isClosed) return true;
+    const reserve = (this.quota.used - query.used) / 2;
+    const room = Math.min(this.limit - query.used, query.room - reserve);
+    return wanted <= Math.min(room - extra, spill.thresholdBytes);
   }
 
   /** Charges the bytes if they fit. Otherwise the caller must spill. */
-  tryCharge(bytes: number): boolean {
+  override tryCharge(bytes: number): boolean {
     if (!this.fits(bytes)) return false;
     this.charge(bytes);
     return true;
@@ -145,16 +75,45 @@ export class HeldMemory {
   /** Returns how many of some rows may be added before the memory is checked again. Each can take `rowBytes`. */
   rowsAtOnce(rows: number, rowBytes: number): number {
     let count = rows;
-    while (count > 1 && count * rowBytes > this.#meter.blockBytes && !this.fits(count * rowBytes))
+    while (count > 1 && count * rowBytes > this.blockBytes && !this.fits(count * rowBytes))
       count >>= 1;
     return count;
   }
 
-  /** Releases everything, or the given part of it. */
-  release(bytes: number = this.#bytes): void {
-    const whole = Math.round(bytes);
-    this.#meter.release(whole);
-    this.#bytes -= whole;
+  /** The bytes that expressions have allocated since the last call of `takeTransient` or of `Execution.checkpoint`. */
+  get transient(): number {
+    return this.#transient;
+  }
+
+  chargeTransient(given: number): void {
+    // A returned charge may already have been reset.
+    const bytes = Math.max(given, -this.#transient);
+    this.charge(bytes);
+    this.#transient += bytes;
+  }
+
+  /** Releases and returns the transient bytes. An operator that keeps the computed values must charge them again. */
+  takeTransient(): number {
+    const bytes = this.#transient;
+    this.#transient = 0;
+    this.release(bytes);
+    return bytes;
+  }
+
+  override get isOverdrawn(): boolean {
+    if (this.#query !== this) return this.#query.isOverdrawn;
+    return !this.isClosed && (this.used > this.limit || super.isOverdrawn);
+  }
+
+  protected override refusal(bytes: number): Error {
+    const tooLarge = (): Error => overLimit(this.limit);
+    const query = this.#query;
+    return query.used + bytes > this.limit ? tooLarge() : memoryRefusal(query, bytes, tooLarge);
+  }
+
+  protected override take(bytes: number): void {
+    if (this.#query === this) super.take(bytes);
+    else this.#query.add(bytes);
   }
 }
 

@@ -6,6 +6,7 @@ import { type TokenRange } from '@themisdb/sharding';
 import type { EvaluationContext, Row } from '@themisdb/expression';
 import type { Fragment, MeasuredNode } from './fragment.ts';
 import type { TemporaryFile } from './spill/spill-folder.ts';
+import type { QueryAccount } from './memory.ts';
 import type { GraphReads, ShardWork } from '../contract/query-engine.ts';
 
 /**
@@ -74,7 +75,7 @@ export interface Execution {
   readonly context: EvaluationContext;
   /** The context for row loops that support suspension (see `advance`). */
   readonly pausable: EvaluationContext & { readonly mustPause: boolean };
-  readonly memory: MemoryMeter;
+  readonly memory: QueryAccount;
   readonly counters: Counters;
   /** The part of `memory` that is charged for the latest rows of the writes; see `releaseReturned`. */
   returnedBytes: number;
@@ -147,7 +148,7 @@ export interface Execution {
   readonly spools: ValueSpools;
   /** Whether the query can still start again with another plan. */
   mayReplan(): boolean;
-  /** Creates a temporary file, which is removed with the execution at the latest. See `MemoryMeter.fits`. */
+  /** Creates a temporary file, which is removed with the execution at the latest. See `QueryAccount.fits`. */
   temporaryFile(): TemporaryFile;
   /** Counts the rows of a batch of columns for which an operation had no faster way than its closure. */
   noteRowWise(rows: number): void;
@@ -166,31 +167,6 @@ export interface ValueSpools {
   /** May be called repeatedly, also while earlier streams are open. */
   read(spool: number): AsyncIterable<Value[]>;
   remove(spool: number): void;
-}
-
-/** Tracks a query's memory. Sizes are estimates, intended to stop runaway queries rather than to be exact. */
-export interface MemoryMeter {
-  readonly used: number;
-  readonly peak: number;
-  /** See `takeTransient`. */
-  readonly transient: number;
-  readonly limit: number;
-  /** The estimated size of the rows that are written to disk together. */
-  readonly blockBytes: number;
-  /**
-   * Whether an operator that holds `held` bytes may take `extra` more. If not, it must spill. Always true if the engine
-   * cannot spill, in which case `charge` enforces the limit.
-   */
-  fits(held: number, extra: number): boolean;
-  /** Throws QUERY_MEMORY if the limit is exceeded. The bytes stay charged in that case. */
-  charge(bytes: number): void;
-  release(bytes: number): void;
-  /**
-   * Returns the bytes that expressions have allocated since the last call of this method or of
-   * `Execution.checkpoint`. An operator that keeps the computed values must charge that amount, and release it
-   * later.
-   */
-  takeTransient(): number;
 }
 
 export interface Counters {

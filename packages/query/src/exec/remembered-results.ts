@@ -1,8 +1,8 @@
 import { thresholds, type Value } from '@themisdb/base';
 import { valueBytes } from '@themisdb/expression';
 import type { LetNode } from '@themisdb/planner';
-import { HeldMemory } from './memory.ts';
-import type { Execution, MemoryMeter } from './operator.ts';
+import type { QueryAccount } from './memory.ts';
+import type { Execution } from './operator.ts';
 
 const resultBytesMax = 4096;
 /** Results are remembered only while the query uses less than this share of its memory. */
@@ -23,14 +23,14 @@ export function resultsOf(
 /** The results of a stable function within one execution, by the `identityKey` of their arguments. */
 export class RememberedResults {
   readonly #results = new Map<string, Value>();
-  readonly #memory: MemoryMeter;
-  readonly #held: HeldMemory;
+  readonly #memory: QueryAccount;
+  readonly #held: QueryAccount;
   #environment: readonly unknown[] = [];
   #isVolatile = false;
 
-  constructor(memory: MemoryMeter) {
+  constructor(memory: QueryAccount) {
     this.#memory = memory;
-    this.#held = new HeldMemory(memory);
+    this.#held = memory.open();
   }
 
   /** Forgets all results, unless they were computed in this environment. See `CodeRunner.environmentOf`. */

@@ -1,6 +1,5 @@
 import { Columns } from '@themisdb/columnar';
 import { LikeInput, numbered } from './batches.ts';
-import { HeldMemory } from './memory.ts';
 import { type ColumnOperator, type Execution } from './operator.ts';
 import { DistinctRows } from './spill/distinct-rows.ts';
 import { inOrderOf } from './spill/sorter.ts';
@@ -35,7 +34,7 @@ async function* firstOccurrences(
   nodeId: number,
 ): AsyncIterable<Columns> {
   const distinct = new DistinctRows([register], run, nodeId);
-  const held = new HeldMemory(run.memory);
+  const held = run.memory.open();
   let count = 0;
   try {
     for await (const batch of input) {

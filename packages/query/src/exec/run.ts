@@ -12,12 +12,11 @@ import {
   type QueryIdentity,
   type Scheduler,
   TimeSlice,
-  Account,
   type AccountOwner,
   type PartSize,
 } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
-import { isErrorCode, errorSpec, themisError, accountKinds } from '@themisdb/protocol';
+import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
 import type { Transaction, CommandSnapshot, TableWriter } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
 import {
@@ -30,7 +29,7 @@ import {
   EvaluationSuspended,
 } from '@themisdb/expression';
 import type { QueryWarning } from '@themisdb/planner';
-import { QueryMemory } from './memory.ts';
+import { QueryAccount } from './memory.ts';
 import { type Counters, type Execution, type ValueSpools, noCounts } from './operator.ts';
 import type { Profiler } from './profile.ts';
 import { RunContext, type ExecutionServices } from './run-context.ts';
@@ -90,7 +89,7 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
   transaction: Transaction;
   readonly isRowByRow: boolean;
   readonly #snapshot: CommandSnapshot | undefined;
-  readonly memory: QueryMemory;
+  readonly memory: QueryAccount;
   readonly profiler: Profiler | undefined;
   readonly batchRows: number;
   readonly pausable: RunContext;
@@ -125,9 +124,7 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
     this.transaction = snapshot === undefined ? transaction : transaction.at(snapshot);
     this.isRowByRow = isRowByRow;
     this.counters = options.counters ?? noCounts();
-    const { pool, holder, owner } = settings;
-    const account = new Account(pool, accountKinds.statement, holder, owner?.memory);
-    this.memory = new QueryMemory(settings.memoryLimit, account, settings.spill?.thresholdBytes);
+    this.memory = new QueryAccount(settings, settings.owner?.memory);
     this.batchRows = settings.batchRows;
     this.profiler = options.profiler;
     const startMs = env.clock.monotonicMs();

@@ -4,7 +4,7 @@ import type { Value } from '@themisdb/base';
 import type { Test } from './filter.ts';
 import { openChain, openChainOn, openChainOver, openResults, type Chain } from './chain.ts';
 import { joinSubquery } from './joins/subquery-join.ts';
-import { HeldMemory } from './memory.ts';
+import type { QueryAccount } from './memory.ts';
 import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Execution } from './operator.ts';
 
 export interface SubqueryDeps {
@@ -77,19 +77,14 @@ function resultOnce(deps: SubqueryDeps, row: Row, run: Execution): Promise<Value
   return run.shared<Promise<Value>>(deps.nodeId, () =>
     deps.isSpooled === true
       ? spoolValues(deps, row.slice(), run)
-      : collectValues(
-          deps,
-          openChain(deps.chain, row.slice(), run),
-          run,
-          new HeldMemory(run.memory),
-        ),
+      : collectValues(deps, openChain(deps.chain, row.slice(), run), run, run.memory.open()),
   );
 }
 
 async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Execution): Batches {
   const { register, when, chain, position } = deps;
   for await (const batch of input) {
-    const held = new HeldMemory(run.memory);
+    const held = run.memory.open();
     /** The rows that share a result. */
     const groups = new Map<string | Row, Row[]>();
     const joined: Row[] = [];
@@ -127,7 +122,7 @@ async function runForGroups(
   groups: readonly Row[][],
   deps: SubqueryDeps,
   run: Execution,
-  held: HeldMemory,
+  held: QueryAccount,
 ): Promise<void> {
   const {
     chain,
@@ -186,7 +181,7 @@ async function collectValues(
   { chain, isJoinable }: SubqueryDeps,
   results: Batches,
   run: Execution,
-  held: HeldMemory,
+  held: QueryAccount,
 ): Promise<readonly Value[]> {
   const values: Value[] = [];
   for await (const batch of results) {

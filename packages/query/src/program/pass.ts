@@ -4,7 +4,6 @@ import { type Row, valueBytes } from '@themisdb/expression';
 import { type Effects, writeEventsOf, mayChangeSettings, readsSettings } from '@themisdb/planner';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { type WriteEvent, runsCode } from '@themisdb/storage';
-import { HeldMemory } from '../exec/memory.ts';
 import type { Execution } from '../exec/operator.ts';
 import { releaseReturned } from '../exec/writes/modify.ts';
 import type { Stage } from './attempt.ts';
@@ -78,7 +77,7 @@ export class Pass {
     if (!this.hasEffects) return rows;
     const parts = this.#parts;
     const results: Value[] = [];
-    const held = new HeldMemory(run.memory);
+    const held = run.memory.open();
     for (let number = 0; number < parts.length; number++) {
       const { steps, result, announced } = parts[number]!;
       const own = parts.length === 1 ? (rows as Row[]) : this.#rowsOfPart(number, rows as Row[]);

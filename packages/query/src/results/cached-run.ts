@@ -2,7 +2,7 @@ import { isArray, isObject, makeObject, type Clock, type Value } from '@themisdb
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Transaction, CommandSnapshot } from '@themisdb/storage';
 import { valueBytes } from '@themisdb/expression';
-import { HeldMemory } from '../exec/memory.ts';
+import type { QueryAccount } from '../exec/memory.ts';
 import type { QueryExecution } from '../exec/run.ts';
 import type { ResultCacheUse } from '../contract/query-engine.ts';
 import type { CachedResult, CollectionVersions, ResultCache } from './result-cache.ts';
@@ -114,7 +114,7 @@ export class CachedRun {
 
   async *#compute(execution: QueryExecution, computed: Batches, flightKey: string): Batches {
     const { flights } = this.#deps.cache;
-    const held = new HeldMemory(execution.memory);
+    const held = execution.memory.open();
     let land!: () => void;
     flights.set(flightKey, new Promise((resolve) => (land = resolve)));
     try {
@@ -136,7 +136,11 @@ export class CachedRun {
    * No batch is delivered in the meantime. Identical queries may be waiting for this result, and a slow
    * client must not delay them.
    */
-  async #fill(execution: QueryExecution, computed: Batches, held: HeldMemory): Promise<Value[][]> {
+  async #fill(
+    execution: QueryExecution,
+    computed: Batches,
+    held: QueryAccount,
+  ): Promise<Value[][]> {
     const { cache, memoryLimit } = this.#deps;
     const bytesMax = Math.min(cache.resultBytesMax, memoryLimit / 4);
     const batches: Value[][] = [];

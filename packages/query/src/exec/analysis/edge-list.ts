@@ -1,4 +1,4 @@
-import { HeldMemory } from '../memory.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { Execution } from '../operator.ts';
 import type { Extent, TemporaryFile } from '../spill/spill-folder.ts';
 
@@ -8,7 +8,7 @@ const chunkEdgesMax = 8192;
 export class EdgeList {
   readonly #run: Execution;
   readonly #nodeId: number;
-  readonly #held: HeldMemory;
+  readonly #held: QueryAccount;
   readonly #chunkLength: number;
   /** The edges are those on disk, followed by the full chunks in memory and then the open one. */
   readonly #extents: Extent[] = [];
@@ -20,7 +20,7 @@ export class EdgeList {
   constructor(run: Execution, nodeId: number) {
     this.#run = run;
     this.#nodeId = nodeId;
-    this.#held = new HeldMemory(run.memory);
+    this.#held = run.memory.open();
     this.#chunkLength = 2 * Math.min(chunkEdgesMax, Math.ceil(run.memory.blockBytes / 8));
     this.#open = new Uint32Array(this.#chunkLength);
   }

@@ -2,7 +2,6 @@ import { PathReader, vertexId } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Awaitable, Value } from '@themisdb/base';
 import type { EdgeSource, Link } from '@themisdb/planner';
-import { HeldMemory } from '../memory.ts';
 import type { Execution } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
 import { EdgeList } from './edge-list.ts';
@@ -31,7 +30,7 @@ export async function readGraph(
   run: Execution,
 ): Promise<GraphTable> {
   const { nodeId } = parts;
-  const held = new HeldMemory(run.memory);
+  const held = run.memory.open();
   const numbers = new Map<Value, number>();
   const edges = new EdgeList(run, nodeId);
   let overflow: VertexOverflow | undefined;

@@ -22,7 +22,7 @@ import type { CollectNode } from '@themisdb/planner';
 import { builtIn } from '@themisdb/sql';
 import type { AggregateCode } from './aggregate-code.ts';
 import { mapRows } from '../map-rows.ts';
-import type { HeldMemory } from '../memory.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { Execution } from '../operator.ts';
 import { DistinctRows } from '../spill/distinct-rows.ts';
 import { ascending, Sorter } from '../spill/sorter.ts';
@@ -41,7 +41,7 @@ export interface AggregateStates {
    * Reads the inputs of a group back from disk. The groups must ascend. Present if that can take much memory, which
    * `results` frees again.
    */
-  readonly restore?: ((id: number, held: HeldMemory) => Promise<void>) | undefined;
+  readonly restore?: ((id: number, held: QueryAccount) => Promise<void>) | undefined;
   /** May be called once for each group. */
   results(ids: Int32Array): Promise<Vector>;
   /** Called after the last `add`. `release` returns memory that the states no longer need. */

@@ -14,7 +14,7 @@ import { sqlError } from '@themisdb/sql';
 import { type AggregateFunction, type EvaluationContext, valueBytes } from '@themisdb/expression';
 import type { AnalyticFunction } from '@themisdb/planner';
 import { isAssociative, mustAggregate } from './aggregate-code.ts';
-import type { HeldMemory } from '../memory.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { Execution } from '../operator.ts';
 import type { Spool, SpoolCursor } from '../spill/spool.ts';
 import {
@@ -198,7 +198,7 @@ const windowFunctions: Readonly<Record<string, Factory>> = {
 export function windowFunction(
   own: AnalyticFunction,
   run: Execution,
-  held: HeldMemory,
+  held: QueryAccount,
 ): (spool: Spool) => ForRows<Vector> {
   if (Object.hasOwn(windowFunctions, own.name))
     return (spool) => windowFunctions[own.name]!(own, spool, run);
@@ -221,7 +221,7 @@ function aggregated(
     run,
     held,
     slides,
-  }: { readonly run: Execution; readonly held: HeldMemory; readonly slides: boolean },
+  }: { readonly run: Execution; readonly held: QueryAccount; readonly slides: boolean },
 ): ForRows<Vector> {
   const { pausable } = run;
   const [frames, values] = [framesOf(frame, spool, run), spool.cursor(inputRegister(argument))];
@@ -245,7 +245,7 @@ function aggregated(
     return whole.result(context);
   };
   const fillSuffixes = async (start: number, end: number): Promise<number> => {
-    held.charge(Math.max(0, (end - start) * stateBytes - held.bytes));
+    held.charge(Math.max(0, (end - start) * stateBytes - held.used));
     for (let at = end - 1; at >= start; at--) {
       if (!values.has(at)) await load(at);
       const suffix = aggregate.create();
@@ -269,7 +269,7 @@ function aggregated(
     accumulator = aggregate.create();
     suffixes.length = 0;
     const rows = slides && dropped > 0 ? end - start : 0;
-    return rows >= thresholds.slidingRowsMin && held.fits(rows * stateBytes - held.bytes)
+    return rows >= thresholds.slidingRowsMin && held.fits(rows * stateBytes - held.used)
       ? fillSuffixes(start, end)
       : 0;
   };
@@ -288,7 +288,7 @@ function aggregated(
         for (let at = Math.max(from, parts[p]!.starts[i]!); at < parts[p]!.ends[i]!; at++) {
           if (!values.has(at)) await load(at);
           if (keys?.at(at) !== null) accumulator.add(values.at(at), pausable);
-          if (accumulator.bytes > held.bytes) held.charge(accumulator.bytes - held.bytes);
+          if (accumulator.bytes > held.used) held.resize(accumulator.bytes);
           if (pausable.work(4)) await run.pause();
         }
       const computing = run.evaluate(resultOf);

@@ -4,7 +4,6 @@ import { isStreaming, type AnalyticNode } from '@themisdb/planner';
 import type { EvaluationContext } from '@themisdb/expression';
 import { windowFunction, ranksOf } from './analytic-functions.ts';
 import { asColumns, LikeInput } from '../batches.ts';
-import { HeldMemory } from '../memory.ts';
 import type { AnyBatches, ColumnOperator, Row, Execution } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
 import { evaluated, type Calculation } from '../vectors/calculation.ts';
@@ -139,7 +138,7 @@ async function* spooledRows(
   deps: AnalyticDeps,
   run: Execution,
 ): AsyncIterable<Columns> {
-  const held = deps.functions.map(() => new HeldMemory(run.memory));
+  const held = deps.functions.map(() => run.memory.open());
   const prepared = deps.functions.map((each, f) => windowFunction(each, run, held[f]!));
   const step = deps.functions.some(({ name, sql }) => growthOf(name, sql).collects)
     ? run.batchRows

@@ -57,8 +57,7 @@ async function* groupRows(
         if (deps.isGrouped) last = vectors.slice(0, width).map((vector) => vector.at(row - 1));
         const { held } = groups;
         if (emitsEarly) {
-          if (held.bytes > thresholds.partialBytesMax || !held.fits(3 * held.bytes))
-            yield* restart();
+          if (held.used > thresholds.partialBytesMax || !held.fits(3 * held.used)) yield* restart();
         } else if ((keepsAny || width > 0) && !held.fits()) await groups.spill();
       }
     }

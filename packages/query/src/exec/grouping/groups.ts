@@ -3,7 +3,7 @@ import { Columns, sequence, type Vector } from '@themisdb/columnar';
 import type { CollectNode } from '@themisdb/planner';
 import type { AggregateCode } from './aggregate-code.ts';
 import { statesOf, type AggregateStates } from './aggregate-states.ts';
-import { HeldMemory } from '../memory.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { Origin, Execution } from '../operator.ts';
 import { keyBytes } from '../spill/distinct-rows.ts';
 import { Partitions } from '../spill/partitions.ts';
@@ -34,7 +34,7 @@ const stateBytes = 64;
  * A batch of input has the group values, and then the inputs of the aggregates.
  */
 export class Groups {
-  readonly held: HeldMemory;
+  readonly held: QueryAccount;
   readonly #deps: CollectDeps;
   readonly #run: Execution;
   #states: readonly AggregateStates[];
@@ -45,7 +45,7 @@ export class Groups {
   #others: Partitions | undefined;
 
   constructor(deps: CollectDeps, run: Execution) {
-    this.held = new HeldMemory(run.memory);
+    this.held = run.memory.open();
     this.#deps = deps;
     this.#run = run;
     this.#states = deps.aggregates.map((code) => statesOf(code, deps, run));
@@ -134,7 +134,7 @@ export class Groups {
   #charge(): void {
     let bytes = (this.#table?.bytes ?? 0) + this.#valueBytes;
     for (const states of this.#states) bytes += states.bytes + stateBytes * this.#size;
-    this.held.charge(Math.ceil(bytes) - this.held.bytes);
+    this.held.resize(Math.ceil(bytes));
   }
 
   async #idsOf(keys: readonly Vector[], length: number): Promise<Int32Array> {
@@ -166,13 +166,13 @@ export class Groups {
       ? run.batchRows
       : thresholds.columnRowsMax;
     for (let start = 0; start < order.length;) {
-      const { bytes } = this.held;
+      const { used: bytes } = this.held;
       let ids = order.length <= step && start === 0 ? order : order.subarray(start, start + step);
       if (restorers.length > 0) ids = await this.#restore(ids, restorers);
       const vectors = groups.map((_, k) => values!.column(k).gather(ids));
       for (const states of this.#states) vectors.push(await states.results(ids));
       yield Columns.of([origin.row], ids.length).with(registers, vectors);
-      this.held.release(this.held.bytes - bytes);
+      this.held.release(this.held.used - bytes);
       start += ids.length;
       if (run.checkpoint()) await run.pause();
     }
@@ -186,9 +186,9 @@ export class Groups {
     ids: Int32Array,
     restorers: readonly NonNullable<AggregateStates['restore']>[],
   ): Promise<Int32Array> {
-    const bytesMax = this.held.bytes + this.#run.memory.blockBytes;
+    const bytesMax = this.held.used + this.#run.memory.blockBytes;
     let count = 0;
-    for (; count < ids.length && this.held.bytes <= bytesMax; count++)
+    for (; count < ids.length && this.held.used <= bytesMax; count++)
       for (const restore of restorers) await restore(ids[count]!, this.held);
     return ids.subarray(0, count);
   }

@@ -1,4 +1,3 @@
-import { HeldMemory } from '../memory.ts';
 import type { AnyBatches, ColumnOperator, Operator, Origin, Execution } from '../operator.ts';
 import { asRows, ReadAhead } from '../batches.ts';
 
@@ -15,7 +14,7 @@ export function makeAdaptiveJoin(
   async function* choose(input: AnyBatches, run: Execution, origin: Origin): AnyBatches {
     // The hash join keeps its own state under the id itself.
     const seen = run.shared(~byHash.nodeId, () => ({ rows: 0 }));
-    const ahead = new ReadAhead(input, new HeldMemory(run.memory));
+    const ahead = new ReadAhead(input, run.memory.open());
     try {
       await ahead.fill(rowsMin - seen.rows);
       const limit = ahead.hasEnded ? Infinity : await rowsMax(run);

@@ -3,7 +3,7 @@ import { Columns, concat, Numbers, type Vector } from '@themisdb/columnar';
 import { asColumns, keptBytes, numbered, ReadAhead } from '../batches.ts';
 import { openOperator } from '../chain.ts';
 import { filterBatch, type Conditions } from '../filter.ts';
-import { HeldMemory } from '../memory.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { AnyBatches, AnyOperator, ColumnOperator, Origin, Execution } from '../operator.ts';
 import type { BatchFile, Block } from '../spill/batch-file.ts';
 import { groupById, Partitions } from '../spill/partitions.ts';
@@ -72,7 +72,7 @@ interface Shared {
   isOnDisk: boolean;
   table: Promise<Table | Spilled> | undefined;
   /** The memory of `table`. */
-  readonly memory: HeldMemory;
+  readonly memory: QueryAccount;
   /** The `sessionSettings` when the join was last opened. */
   settings: object | undefined;
 }
@@ -82,7 +82,7 @@ function sharedOf(nodeId: number, run: Execution): Shared {
     isOpened: false,
     isOnDisk: false,
     table: undefined,
-    memory: new HeldMemory(run.memory),
+    memory: run.memory.open(),
     settings: undefined,
   }));
 }
@@ -101,8 +101,8 @@ const keyRegisters = ({ innerKeys }: HashJoinDeps): number[] => innerKeys.map((_
 
 async function* joinRows(input: AnyBatches, deps: HashJoinDeps, run: Execution): AnyBatches {
   const shared = sharedOf(deps.nodeId, run);
-  const held = new HeldMemory(run.memory);
-  const ahead = new ReadAhead(input, new HeldMemory(run.memory));
+  const held = run.memory.open();
+  const ahead = new ReadAhead(input, run.memory.open());
   try {
     if (deps.readsSettings) dropIfSettingsChanged(shared, run);
     // A reduced table serves only one stream. If the join is opened again, the full table is built and shared.
@@ -291,11 +291,11 @@ async function buildTable(
   origin: Origin,
   deps: HashJoinDeps,
   run: Execution,
-  held: HeldMemory,
+  held: QueryAccount,
   wanted?: HashTable,
 ): Promise<Table | Spilled> {
   const keys = keyRegisters(deps);
-  const heldBefore = held.bytes;
+  const heldBefore = held.used;
   let target: TableBuilder | Partitions = new TableBuilder(deps, run, wanted);
   for await (const { batch, vectors } of evaluated(
     openOperator(deps.build, [origin.row], run, origin),
@@ -321,7 +321,7 @@ async function buildTable(
     ) {
       const parts: Columns[] = target.parts.reverse();
       target = new Partitions(keys, run, deps.nodeId);
-      held.release(held.bytes - heldBefore);
+      held.release(held.used - heldBefore);
       while (parts.length > 0) await target.add(parts.pop()!);
     }
   }
@@ -385,7 +385,7 @@ async function subdivided(
   );
   const isLarge = parts.has(n)
     ? sizes[n]! > 2 * run.memory.blockBytes
-    : !run.memory.fits(0, sizes[n]!);
+    : !run.memory.fits(sizes[n]!, 0);
   let finer = parts.get(n) ?? null;
   if (finer === null && isLarge && sizes[n]! < 0.75 * sizes.reduce((a, b) => a + b)) {
     const partitions = new Partitions(keyRegisters(deps), run, deps.nodeId, { file });
@@ -406,7 +406,7 @@ async function* joinInParts(
   run: Execution,
 ): AnyBatches {
   const keys = keyRegisters(deps);
-  const held = new HeldMemory(run.memory);
+  const held = run.memory.open();
   try {
     for (let next = 0; next < blocks.length; held.release()) {
       const builder = new TableBuilder(deps, run);

@@ -5,7 +5,6 @@ import { openChainOver, openColumns, type Chain } from '../chain.ts';
 import type { AnyBatches, Batch, Batches, ColumnOperator, Origin, Execution } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
 import { asColumns, asRows, ReadAhead } from '../batches.ts';
-import { HeldMemory } from '../memory.ts';
 
 export interface JoinDeps {
   readonly nodeId: number;
@@ -44,7 +43,7 @@ async function* joinRows(
   run: Execution,
   origin: Origin,
 ): AnyBatches {
-  const ahead = new ReadAhead(input, new HeldMemory(run.memory));
+  const ahead = new ReadAhead(input, run.memory.open());
   try {
     for (;;) {
       await ahead.fill(Math.min(deps.readAheadRows, gatheredRowsMax));

@@ -14,7 +14,6 @@ import { vertexId, type TableReader } from '@themisdb/storage';
 import { asColumns, asRows, ReadAhead } from '../batches.ts';
 import { filterBatch, type Conditions } from '../filter.ts';
 import type { Layout } from '../layout.ts';
-import { HeldMemory } from '../memory.ts';
 import type {
   AnyBatch,
   AnyBatches,
@@ -126,7 +125,7 @@ async function* joinRows(
     'columns' in otherwise
       ? otherwise.open(outers, run, origin)
       : otherwise.open(asRows(outers, run), run, origin);
-  const ahead = new ReadAhead(input, new HeldMemory(run.memory));
+  const ahead = new ReadAhead(input, run.memory.open());
   try {
     await ahead.fill(0);
     const [first] = ahead.batches;

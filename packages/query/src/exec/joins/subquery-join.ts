@@ -11,7 +11,7 @@ import {
 } from '@themisdb/planner';
 import { valueBytes } from '@themisdb/expression';
 import { openChainOn, type Chain } from '../chain.ts';
-import type { HeldMemory } from '../memory.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { Batches, Execution, Operator, Row } from '../operator.ts';
 
 export interface FirstMatch {
@@ -70,7 +70,7 @@ export async function joinSubquery(
   rows: readonly Row[],
   { chain, register, position }: SubqueryJoin,
   run: Execution,
-  held: HeldMemory,
+  held: QueryAccount,
 ): Promise<void> {
   const outers = rows.map((row, i) => row.with(position, i));
   for (const row of rows) row[register] = [];

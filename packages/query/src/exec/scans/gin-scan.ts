@@ -7,7 +7,7 @@ import type { Uuid } from '@themisdb/protocol';
 import type { KeyQuery } from '@themisdb/sql';
 import type { IndexRange, ScanRequest, StoredRecord, TableReader } from '@themisdb/storage';
 import { textAfter, type Evaluate } from '@themisdb/expression';
-import { HeldMemory } from '../memory.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { Execution } from '../operator.ts';
 import { fullScan, type Source } from './scan.ts';
 import { unfilteredReader } from './watch-filter.ts';
@@ -19,7 +19,7 @@ interface Reading {
   readonly index: IndexInfo;
   readonly ringRanges: ScanRequest['ringRanges'];
   readonly run: Execution;
-  readonly held: HeldMemory;
+  readonly held: QueryAccount;
 }
 
 /** A recheck takes as long as reading this many entries. */
@@ -153,7 +153,7 @@ export function ginScan(
           ringRanges,
         );
       const reader = run.transaction.reader(collection);
-      const held = new HeldMemory(run.memory);
+      const held = run.memory.open();
       try {
         for await (const uuids of rowsOf(query, { reader, index, ringRanges, run, held })) {
           if (run.checkpoint()) await run.pause();

@@ -3,7 +3,6 @@ import type { StoredRecord } from '@themisdb/storage';
 import type { Evaluate } from '@themisdb/expression';
 import type { Test } from '../filter.ts';
 import { mapRows } from '../map-rows.ts';
-import { HeldMemory } from '../memory.ts';
 import type { Row, Execution } from '../operator.ts';
 import type { Reader, Source } from './scan.ts';
 import type { ScoredRecord } from './search-scan.ts';
@@ -24,7 +23,7 @@ export function unionScan(parts: readonly UnionPart[]): Source<ScoredRecord> {
   return {
     async *open(outer, run, _limit, ringRanges) {
       const seen = new Set<Uuid>();
-      const held = new HeldMemory(run.memory);
+      const held = run.memory.open();
       try {
         for (const part of parts)
           for await (const found of part.source.open(outer, run, undefined, ringRanges)) {

@@ -15,7 +15,7 @@ import { themisError } from '@themisdb/protocol';
 import { decodeVectors, encodeVectors } from '@themisdb/storage';
 import { valueBytes } from '@themisdb/expression';
 import { isRecord } from '../scans/materialize.ts';
-import { HeldMemory, overLimit } from '../memory.ts';
+import { type QueryAccount, overLimit } from '../memory.ts';
 import type { Row, Execution } from '../operator.ts';
 import type { Extent, TemporaryFile } from './spill-folder.ts';
 
@@ -50,14 +50,14 @@ export class BatchFile {
   readonly #run: FileOwner;
   readonly #nodeId: number;
   readonly #file: TemporaryFile;
-  readonly #index: HeldMemory;
+  readonly #index: QueryAccount;
   #first: Row | undefined;
 
   constructor(run: FileOwner, nodeId: number) {
     this.#run = run;
     this.#nodeId = nodeId;
     this.#file = run.temporaryFile();
-    this.#index = new HeldMemory(run.memory);
+    this.#index = run.memory.open();
   }
 
   /**
@@ -82,7 +82,7 @@ export class BatchFile {
 
   /** Reads blocks in order. Each is charged until the next one is requested. */
   async *batches(blocks: readonly Block[]): AsyncGenerator<Columns, void> {
-    const held = new HeldMemory(this.#run.memory);
+    const held = this.#run.memory.open();
     try {
       for (const block of blocks) {
         held.charge(block.bytes);

@@ -1,5 +1,5 @@
 import { type Columns, decodedBytes, Values, type Vector } from '@themisdb/columnar';
-import { HeldMemory } from '../memory.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { Execution } from '../operator.ts';
 import { HashTable, positionsOf } from '../vectors/hash-table.ts';
 import { Partitions } from './partitions.ts';
@@ -41,7 +41,7 @@ export class DistinctRows {
   }
 
   /** Like `add`, and spills when the table no longer fits into `held`. */
-  async *addWithin(batch: Columns, held: HeldMemory): AsyncIterable<Columns> {
+  async *addWithin(batch: Columns, held: QueryAccount): AsyncIterable<Columns> {
     const rowBytes = this.#keys.reduce((sum, key) => sum + keyBytes(batch.column(key)), 0);
     for (let start = 0; start < batch.length;) {
       const found = await this.add(
@@ -50,7 +50,7 @@ export class DistinctRows {
           (start += held.rowsAtOnce(batch.length, this.hasSpilled ? 0 : rowBytes)),
         ),
       );
-      held.charge(this.bytes - held.bytes);
+      held.resize(this.bytes);
       if (!held.fits()) this.spill();
       if (found.length > 0) yield found;
     }
@@ -66,7 +66,7 @@ export class DistinctRows {
     await this.#others?.flush();
     for (const blocks of this.#others?.lists ?? []) {
       const inner = new DistinctRows(this.#keys, this.#run, this.#nodeId);
-      const held = new HeldMemory(this.#run.memory);
+      const held = this.#run.memory.open();
       try {
         for await (const batch of this.#others!.file.batches(blocks))
           yield* inner.addWithin(batch, held);

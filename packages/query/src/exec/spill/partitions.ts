@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import { Columns } from '@themisdb/columnar';
 import { keptBytes } from '../batches.ts';
-import { HeldMemory } from '../memory.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { Execution } from '../operator.ts';
 import { hashesOf } from '../vectors/hash-table.ts';
 import { BatchFile, type Block } from './batch-file.ts';
@@ -18,7 +18,7 @@ export class Partitions {
   readonly lists: readonly Block[][];
   readonly #keys: readonly number[];
   readonly #run: Execution;
-  readonly #held: HeldMemory;
+  readonly #held: QueryAccount;
   #first: readonly Value[] | undefined;
   readonly #isOwner: boolean;
   readonly #pending: { readonly batch: Columns; readonly hashes: Int32Array }[] = [];
@@ -35,7 +35,7 @@ export class Partitions {
     this.lists = Array.from({ length: run.memory.blockBytes < 2 ** 16 ? 4 : 32 }, () => []);
     this.#keys = keys;
     this.#run = run;
-    this.#held = new HeldMemory(run.memory);
+    this.#held = run.memory.open();
     this.#isOwner = like.file === undefined;
   }
 
@@ -45,7 +45,7 @@ export class Partitions {
     this.#first ??= batch.bases[0];
     const keys = this.#keys.map((register) => batch.column(register));
     this.#pending.push({ batch, hashes: await hashesOf(keys, batch.length, this.seed, this.#run) });
-    if (!this.#held.tryCharge(bytes) || this.#held.bytes > pendingBytesMax) await this.flush();
+    if (!this.#held.tryCharge(bytes) || this.#held.used > pendingBytesMax) await this.flush();
   }
 
   async flush(): Promise<void> {

@@ -1,7 +1,7 @@
 import { thresholds, type Value } from '@themisdb/base';
 import { Columns } from '@themisdb/columnar';
 import { asColumns, keptBytes } from '../batches.ts';
-import { HeldMemory } from '../memory.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { AnyBatch, Execution } from '../operator.ts';
 import { BatchFile, type Block } from './batch-file.ts';
 import { SortKeys, type SortColumn } from './sort-keys.ts';
@@ -22,7 +22,7 @@ export class Sorter {
   readonly #run: Execution;
   readonly #nodeId: number;
   readonly #wanted: number;
-  readonly #held: HeldMemory;
+  readonly #held: QueryAccount;
   #first: readonly Value[] | undefined;
   #pending = { parts: [] as Columns[], rows: 0, bytes: 0 };
   readonly #inMemory: Columns[] = [];
@@ -42,7 +42,7 @@ export class Sorter {
     this.#run = run;
     this.#nodeId = nodeId;
     this.#wanted = wanted;
-    this.#held = new HeldMemory(run.memory);
+    this.#held = run.memory.open();
   }
 
   async add(batch: Columns): Promise<void> {

@@ -1,7 +1,7 @@
 import { Columns, Constant, type Vector } from '@themisdb/columnar';
 import { countWhile } from '@themisdb/base';
 import { rebatch } from '../chain.ts';
-import { estimateBatchBytes, HeldMemory, rowHeader } from '../memory.ts';
+import { estimateBatchBytes, type QueryAccount, rowHeader } from '../memory.ts';
 import type { AnyBatch, Batch, Batches, Row, Execution, Value, ValueSpools } from '../operator.ts';
 import { BatchFile, type Block, type FileOwner } from './batch-file.ts';
 import { asColumns, keptBytes } from '../batches.ts';
@@ -18,7 +18,7 @@ export class Spool {
   length = 0;
   readonly #run: FileOwner;
   readonly #nodeId: number;
-  readonly #held: HeldMemory;
+  readonly #held: QueryAccount;
   #counted: Row | undefined;
   /** The rows that are not written. */
   readonly #parts: (Part & { readonly bytes: number })[] = [];
@@ -27,7 +27,7 @@ export class Spool {
   constructor(run: FileOwner, nodeId: number) {
     this.#run = run;
     this.#nodeId = nodeId;
-    this.#held = new HeldMemory(run.memory);
+    this.#held = run.memory.open();
   }
 
   async add(batch: AnyBatch): Promise<void> {

@@ -1,4 +1,3 @@
-import { accountKinds } from '@themisdb/protocol';
 import {
   andThen,
   objectFrom,
@@ -6,11 +5,10 @@ import {
   type Holder,
   type Quota,
   type Value,
-  Account,
 } from '@themisdb/base';
 import { valueBytes } from '@themisdb/expression';
 import type { ValueList } from '../../contract/query-engine.ts';
-import { QueryMemory } from '../memory.ts';
+import { QueryAccount } from '../memory.ts';
 import type { QueryFiles, SpillFolder } from './spill-folder.ts';
 import { Spool, type SpoolCursor } from './spool.ts';
 
@@ -23,7 +21,7 @@ interface Spooled {
   readonly id: number;
   readonly spool: Spool;
   readonly cursor: SpoolCursor;
-  readonly memory: QueryMemory;
+  readonly memory: QueryAccount;
   readonly files: QueryFiles | undefined;
 }
 
@@ -41,9 +39,10 @@ export class SharedSpools {
 
   open(holder: Holder | undefined): Spooled {
     const [pool, folder] = [this.#pool, this.#folder];
-    const threshold = folder && Math.min(folder.thresholdBytes, heldShare * pool.leaseMax);
-    const account = new Account(pool, accountKinds.statement, holder);
-    const memory = new QueryMemory(pool.leaseMax, account, threshold);
+    const spill = folder && {
+      thresholdBytes: Math.min(folder.thresholdBytes, heldShare * pool.leaseMax),
+    };
+    const memory = new QueryAccount({ pool, holder, memoryLimit: pool.leaseMax, spill });
     const files = folder?.forQuery(holder);
     // Each block waits for the disk, so no other pause is needed.
     const owner = {

@@ -1,4 +1,5 @@
 import { recordBytes } from '../scans/materialize.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { Execution } from '../operator.ts';
 import type { EdgePage, Neighbours } from './neighbours.ts';
 import { stepBytes } from './step.ts';
@@ -9,13 +10,12 @@ import { stepBytes } from './step.ts';
  */
 export class CachedNeighbours implements Neighbours {
   readonly #below: Neighbours;
-  readonly #run: Execution;
+  readonly #memory: QueryAccount;
   readonly #known = new Map<string, EdgePage>();
-  #bytes = 0;
 
   constructor(below: Neighbours, run: Execution) {
     this.#below = below;
-    this.#run = run;
+    this.#memory = run.memory.open();
   }
 
   async read(vertices: readonly string[], isUnordered?: boolean): Promise<readonly EdgePage[]> {
@@ -27,15 +27,12 @@ export class CachedNeighbours implements Neighbours {
   }
 
   close(): Promise<void> {
-    this.#run.memory.release(this.#bytes);
-    this.#bytes = 0;
+    this.#memory.release();
     return this.#below.close();
   }
 
   #remember(vertex: string, page: EdgePage): void {
-    const bytes = stepBytes + page.edges.length * (stepBytes + recordBytes);
-    this.#bytes += bytes;
-    this.#run.memory.charge(bytes);
+    this.#memory.charge(stepBytes + page.edges.length * (stepBytes + recordBytes));
     this.#known.set(vertex, page);
   }
 }

@@ -2,6 +2,7 @@ import { type Evaluate, KeySet, truthy } from '@themisdb/expression';
 import type { GraphPlan, TraversalNode } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
 import { recordBytes } from '../scans/materialize.ts';
+import type { QueryAccount } from '../memory.ts';
 import type { Execution } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 import type { EdgePage, Neighbours } from './neighbours.ts';
@@ -63,7 +64,7 @@ export class Expander {
   readonly #run: Execution;
   /** The visited vertices, for `uniqueVertices: "global"`. */
   #visited = new KeySet();
-  #metBytes = 0;
+  readonly #visitedMemory: QueryAccount;
 
   constructor(deps: ExpanderDeps, tools: ExpanderTools) {
     this.#deps = deps;
@@ -71,6 +72,7 @@ export class Expander {
     this.#reader = tools.reader;
     this.#tests = tools.tests;
     this.#run = tools.run;
+    this.#visitedMemory = tools.run.memory.open();
   }
 
   get firstReadSize(): number {
@@ -102,8 +104,7 @@ export class Expander {
 
   /** Releases the memory charged for the visited vertices. Call this when the traversal has finished. */
   end(): void {
-    this.#run.memory.release(this.#metBytes);
-    this.#metBytes = 0;
+    this.#visitedMemory.release();
   }
 
   async #children(
@@ -211,8 +212,7 @@ export class Expander {
   meets(vertex: string): boolean {
     if (this.#visited.has(vertex)) return false;
     this.#visited.add(vertex);
-    this.#metBytes += metBytes;
-    this.#run.memory.charge(metBytes);
+    this.#visitedMemory.charge(metBytes);
     return true;
   }
 

@@ -93,14 +93,13 @@ export async function* reachableRows(start: Step, deps: ReachDeps, tools: Expand
   };
   let batchRows = Math.min(firstReadSize(run), run.batchRows);
   let reached: Reached | undefined;
-  let charged = 1;
+  const held = run.memory.open();
   let next = 1;
   try {
     if (origin.min === 0) yield await rowsOf([start]);
     for await (reached of search(start, deps, tools)) {
       const { vertices: ids, depths } = reached;
-      run.memory.charge((ids.length - charged) * visitBytes);
-      charged = ids.length;
+      held.resize((ids.length - 1) * visitBytes);
       while (next < ids.length) {
         const vertices: Vertex[] = [];
         for (; next < ids.length && vertices.length < batchRows; next++)
@@ -113,7 +112,7 @@ export async function* reachableRows(start: Step, deps: ReachDeps, tools: Expand
     const depth = reached && depthOfReturn(reached, origin, deps);
     if (depth !== undefined) yield await rowsOf([{ ...start, depth }]);
   } finally {
-    run.memory.release((charged - 1) * visitBytes);
+    held.close();
   }
 }
 
@@ -161,14 +160,12 @@ export async function* reachableSteps(
   deps: ExpanderDeps,
   tools: ExpanderTools,
 ): AsyncGenerator<readonly Step[], void> {
-  const { memory } = tools.run;
+  const held = tools.run.memory.open();
   const visits = new Visits(start.vertex, isUndirected(deps.graph), new KeyTable<number>());
-  let charged = 0;
   // An edge that fails a condition does not visit its target.
   const keeps = ({ vertex, parent }: Step): boolean => {
     if (!visits.follow(visits.positionOf(parent!.vertex), vertex)) return false;
-    memory.charge(visitBytes);
-    charged += visitBytes;
+    held.charge(visitBytes);
     return true;
   };
   const options = {
@@ -182,6 +179,6 @@ export async function* reachableSteps(
     const depth = depthOfReturn(visits, start.origin, deps);
     if (depth !== undefined) yield [{ ...start, depth }];
   } finally {
-    memory.release(charged);
+    held.close();
   }
 }

@@ -1,5 +1,6 @@
 import { MinHeap, compareStrings } from '@themisdb/base';
 import { KeyTable } from '@themisdb/expression';
+import type { QueryAccount } from '../memory.ts';
 import type { Execution } from '../operator.ts';
 import { Expander, type Children, type ExpanderDeps, type ExpanderTools } from './expander.ts';
 import { stepBytes, type Step } from './step.ts';
@@ -17,7 +18,7 @@ export class WeightedFrontier {
   readonly #attribute: string;
   readonly #steps = new KeyTable<Step>();
   readonly #queue = new MinHeap<Step>((a, b) => a.vertex < b.vertex);
-  #bytes = 0;
+  readonly #memory: QueryAccount;
   #expanded = 0;
   /** Whether a path of some weight to a vertex can be a part of the result. */
   #isPromising: (vertex: string, weight: number) => boolean = () => true;
@@ -36,6 +37,7 @@ export class WeightedFrontier {
       tools,
     );
     this.#run = tools.run;
+    this.#memory = tools.run.memory.open();
     this.#attribute = deps.graph.weight.attribute!;
     this.#steps.set(centre.vertex, centre);
     this.#queue.push(centre);
@@ -96,7 +98,7 @@ export class WeightedFrontier {
   }
 
   release(): void {
-    this.#run.memory.release(this.#bytes);
+    this.#memory.release();
   }
 
   #isBetter({ vertex, weight, parent, edge }: Step): boolean {
@@ -117,8 +119,7 @@ export class WeightedFrontier {
       weight === undefined
         ? given
         : { ...given, edge: { ...edge, uuid: edge.uuid, weight, record: undefined } };
-    this.#run.memory.charge(stepBytes);
-    this.#bytes += stepBytes;
+    this.#memory.charge(stepBytes);
     this.#steps.set(step.vertex, step);
     return step;
   }

@@ -119,7 +119,7 @@ async function callAt(
     if (
       next > i &&
       next < positions.length &&
-      (memory.transient > resultBytesMax || !memory.fits(0, memory.transient))
+      (memory.transient > resultBytesMax || !memory.fits(memory.transient, 0))
     )
       throw new Declined();
     i = next;

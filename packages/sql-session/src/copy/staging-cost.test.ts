@@ -81,6 +81,32 @@ describe.each([1, 3])('a large commit on %i shards', (shards) => {
     }),
   );
 
+  test.each([
+    [60, true],
+    [61, false],
+  ])('beside a search index of %i rows is staged: %s', (count, isStaged) =>
+    withTable(async (opened, sql) => {
+      await sql.must(
+        `ALTER TABLE t ADD words tsvector DEFAULT 'w'; CREATE INDEX ON t USING gin (words)`,
+      );
+      await sql.must(`INSERT INTO t SELECT generate_series(101, 130)`);
+      await sql.must(`INSERT INTO t SELECT generate_series(131, ${98 + count})`);
+      await sql.must(`BEGIN; ${inserts}`);
+      expect((await stagingOf(opened, () => sql.must('COMMIT'))).files > 0).toBe(isStaged);
+      expect(await sql.must(`SELECT count(*) FROM t WHERE words @@ 'w'`)).toBe(`${count + 60}`);
+    }),
+  );
+
+  test('is staged in a co-located namespace, on its shard alone', () =>
+    withTable(async ({ open, stores }, sql) => {
+      await open.store.setColocated('default', true);
+      await sql.must(`BEGIN; ${inserts}`);
+      const spies = [...stores.values()].map(({ participant }) => vi.spyOn(participant, 'stage'));
+      await sql.must('COMMIT');
+      expect(spies.filter(({ mock }) => mock.calls.length > 0)).toHaveLength(1);
+      expect(await sql.must('SELECT count(*), sum(id) FROM t')).toBe('62|1829');
+    }));
+
   test('does not wait for another writer of its table', () =>
     withTable(async (opened, sql, other) => {
       await other.must('BEGIN; DELETE FROM t WHERE id = -1');

@@ -71,12 +71,16 @@ export function prefersStaging(
   collection: CollectionInfo,
   rows: number,
 ): boolean {
-  return state.options.isAutocommit === true && isWorthStaging(state, collection, rows);
+  return (
+    state.options.isAutocommit === true &&
+    collection.colocatedIn === undefined &&
+    isWorthStaging(state, collection, rows)
+  );
 }
 
 /**
- * Whether a load should avoid staging, because a link would make the table's search indexes start over. Many rows for an
- * empty table are staged all the same: its indexes lose nothing, and a commit of buffered rows is one long step.
+ * Whether a load should avoid staging, because a link would make the table's search indexes start over. Many rows that at least
+ * double the table are staged all the same: that at most doubles the indexes' work, and a commit of buffered rows is one long step.
  */
 export async function sparesSearchIndexes(
   state: TransactionState,
@@ -86,18 +90,17 @@ export async function sparesSearchIndexes(
   const { indexKinds } = state.deps.catalogShard;
   if (!collection.indexes.some((index) => indexKinds.isSearched(index))) return false;
   if (!isWorthStaging(state, collection, rows)) return true;
-  return (await countEntities(state.reads.view, collection.id)) > 0;
+  return (await countEntities(state.reads.view, collection.id)) > rows;
 }
 
-/** Staging needs all shards of the table, which costs nothing unless the rows may be those of one tenant. */
+/** Staging needs all shards of the table, which costs nothing unless a shard key lets the rows be those of one tenant. */
 function isWorthStaging(
   state: TransactionState,
   collection: CollectionInfo,
   rows: number,
 ): boolean {
   return (
-    rows >= thresholds.stagedRowsMin &&
-    (state.writes.points ?? collection.shardKey ?? collection.colocatedIn) === undefined
+    rows >= thresholds.stagedRowsMin && (state.writes.points ?? collection.shardKey) === undefined
   );
 }
 

@@ -135,6 +135,14 @@ export class ByteWriter {
     if (source !== undefined) this.raw(source);
   }
 
+  /** Empties the buffer, and gives it up if it has grown beyond `keptBytesMax`. */
+  clear(keptBytesMax: number): void {
+    this.length = 0;
+    if (this.bytes.length <= keptBytesMax) return;
+    this.bytes = new Uint8Array(0);
+    this.#view = undefined;
+  }
+
   subarray(start = 0): Uint8Array {
     return this.bytes.subarray(start, this.length);
   }

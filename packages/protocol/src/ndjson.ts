@@ -39,6 +39,11 @@ export class NdjsonReader {
     this.#parser = new JsonParser(options.limits);
   }
 
+  /** The size of the line that has not ended yet. */
+  get openBytes(): number {
+    return this.#openBytes;
+  }
+
   push(chunk: Uint8Array): NdjsonLine[] {
     const out: NdjsonLine[] = [];
     this.pushTo({ add: (line) => out.push(line) }, chunk);

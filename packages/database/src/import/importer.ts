@@ -13,6 +13,7 @@ import {
 } from '@themisdb/base';
 import {
   itemErrorToBody,
+  memoryRefusal,
   themisError,
   parseJson,
   type JsonLimits,
@@ -316,6 +317,12 @@ export class Importer implements NdjsonSink {
     while (this.#inFlight.length >= (isFull ? 2 : inFlightMax)) await this.#inFlight.shift();
   }
 
+  /** Starts to write the batches that are waiting, and resolves when that has ended. `ready` and `finish` report a failure. */
+  async flush(): Promise<void> {
+    this.#start();
+    await Promise.allSettled(this.#inFlight);
+  }
+
   /**
    * Resolves when all lines are on disk.
    * @param isInterrupted Whether the input broke off before its end.
@@ -404,8 +411,10 @@ export class Importer implements NdjsonSink {
     if (memory === undefined || this.#encoder === undefined) return;
     const bytes = this.#encoder.bytes - this.#documentsBytes;
     if (bytes < chargedTogether) return;
-    memory.charge(bytes);
+    // These rows are written even if the import ends here.
+    memory.add(bytes);
     this.#documentsBytes += bytes;
+    if (memory.isOverdrawn) throw memoryRefusal(memory, 0);
   }
 
   #note(line: number): void {

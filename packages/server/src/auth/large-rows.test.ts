@@ -2,7 +2,8 @@
 import { makeMemoryEngine, scanBatchBytes, type KvEngine } from '@themisdb/kv';
 import { afterAll, afterEach, describe, expect, onTestFinished, test, vi, beforeAll } from 'vitest';
 import { RequestContext } from '../http/routing/request-context.ts';
-import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
+import { LargeRequests } from '../requests/large-requests.ts';
+import { connectSql, copyIn, outcomeOf } from '../testing/postgres-client.ts';
 import { startTestServer, type TestResponse } from '../testing/test-server.ts';
 
 const server = await startTestServer({
@@ -182,5 +183,32 @@ describe.each([
     onTestFinished(() => others.close());
     others.add(memory.max - memory.used - 50 * largeBytes);
     expect((await request()).json).toMatchObject({ rows });
+  });
+});
+
+describe('the long rows of a stream', () => {
+  const s = 'a'.repeat(largeBytes);
+
+  function leaveFree(bytes: number): void {
+    const others = memory.lease();
+    onTestFinished(() => others.close());
+    others.add(memory.max - memory.used - bytes);
+  }
+
+  test('are charged with their copies in a COPY', async () => {
+    const copy = (): Promise<string> => copyIn(admin, 'COPY padded FROM STDIN', `${s}\n`);
+    const before = memory.used;
+    expect(await copy()).toBe('ok');
+    await vi.waitFor(() => expect(memory.used).toBeLessThanOrEqual(before));
+    leaveFree(4.5 * largeBytes);
+    expect(await copy()).toBe('53200');
+  });
+
+  test('each take a turn in an import', async () => {
+    headers = { authorization: program };
+    const entering = vi.spyOn(LargeRequests.prototype, 'enter');
+    const response = await importing('', [{ s }, { n: 1 }, { s }]);
+    expect(response.json).toMatchObject({ created: 3 });
+    expect(entering).toHaveBeenCalledTimes(2);
   });
 });

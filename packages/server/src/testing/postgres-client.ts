@@ -25,6 +25,24 @@ export function outcomeOf(work: Promise<unknown>): Promise<string> {
   );
 }
 
+/** Runs a `COPY … FROM STDIN` with input in small messages, and returns its outcome. */
+export function copyIn(client: pg.Client, text: string, input: string): Promise<string> {
+  const bytes = Buffer.from(input);
+  return new Promise((resolve) =>
+    client.query({
+      submit: (connection: pg.Connection) => connection.query(text),
+      handleCopyInResponse({ stream }: pg.Connection) {
+        for (let at = 0; at < bytes.length; at += 50_000)
+          stream.write(message('d', bytes.subarray(at, at + 50_000)));
+        stream.write(message('c'));
+      },
+      handleCommandComplete: () => undefined,
+      handleReadyForQuery: () => resolve('ok'),
+      handleError: ({ code }: { code: string }) => resolve(code),
+    }),
+  );
+}
+
 /** A string ends with a zero byte, a number has 16 bits, and bytes stay as they are. */
 type Field = string | number | Uint8Array;
 

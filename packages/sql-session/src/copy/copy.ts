@@ -1,6 +1,7 @@
 import { copiedAttribute } from './copied-attribute.ts';
 // COPY TO STDOUT runs as a SELECT. For COPY FROM STDIN, see copy-from.ts.
 
+import { accountKinds } from '@themisdb/protocol';
 import { type CollectionInfo, sqlSchemaOf } from '@themisdb/catalog';
 import { throwIfAborted, type Abortable, type Value } from '@themisdb/base';
 import {
@@ -155,7 +156,9 @@ export async function copy(
     (shardKey ?? colocatedIn) !== undefined &&
     target.access.database.store.placement?.homeRange(namespace) !== undefined;
   await target.runner.beginWrite(parsed);
+  const memory = target.access.openAccount(accountKinds.body);
   const copying = new CopyFrom({
+    memory,
     block,
     print: (text) => target.catalog.print(text),
     context,
@@ -171,7 +174,7 @@ export async function copy(
     contextIn: (transaction) =>
       contextOf({ scope: target, parser: target.engine.cache.parser, transaction, signal }),
   });
-  const count = await copying.run();
+  const count = await copying.run().finally(() => memory.close());
   target.counters.tup_inserted += count;
   return `COPY ${count}`;
 }

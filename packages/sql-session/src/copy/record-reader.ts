@@ -24,6 +24,8 @@ export function mustFit(length: number): number {
 export abstract class RecordReader {
   /** The line that is being read. */
   line = 1;
+  /** The size of the longest row so far, complete or not. */
+  longestBytes = 0;
   protected readonly input: ByteWriter = new ByteWriter(1_024);
   /** The start of the next row. */
   protected start = 0;
@@ -61,8 +63,13 @@ export abstract class RecordReader {
     if (this.#bounds.length < needed) this.#bounds = new Int32Array(needed);
     const bounds = this.#bounds;
     const lines: number[] = [];
-    while (lines.length < rowsMax && this.readRow(bounds, stride * lines.length))
+    let { start } = this;
+    while (lines.length < rowsMax && this.readRow(bounds, stride * lines.length)) {
       lines.push(this.line++);
+      this.longestBytes = Math.max(this.longestBytes, this.start - start);
+      start = this.start;
+    }
+    if (lines.length < rowsMax) this.longestBytes = Math.max(this.longestBytes, this.pendingBytes);
     this.#awaitedBytes =
       lines.length === rowsMax ? 0 : Math.min(2 * mustFit(this.pendingBytes), recordBytesMax);
     return lines.length === 0 ? undefined : { bytes: this.input.bytes, bounds, lines };

@@ -12,6 +12,8 @@ import { hasPlacedEntries } from '@themisdb/storage/catalog';
 import type { TransactionDeps } from '../deps.ts';
 
 const bytesAtFirst: number = 512 * 1024;
+/** A buffer that a large row has grown beyond this is not kept, because nothing is charged for it. */
+const keptBytesMax: number = 4 * 2 ** 20;
 
 /** Returns undefined if the collection's documents must be decoded for validation. */
 export function makeRowEncoder(
@@ -93,7 +95,7 @@ class CollectionRowEncoder implements RowEncoder {
   take(): EncodedRows {
     const rows = new RowBatch(this.#out.slice(), this.#places);
     this.#places = [];
-    this.#out.length = 0;
+    this.#out.clear(keptBytesMax);
     return rows;
   }
 

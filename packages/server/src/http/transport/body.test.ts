@@ -56,3 +56,24 @@ test('a client that a slow import holds back does not count as stalled', async (
   await chunks.next();
   expect(bodyAwaits(request.socket)).toBe('client');
 });
+
+test('a connection serves the next request after a stream that was read only in part', async () => {
+  const server = createServer((request, response) => {
+    const chunks = streamBody(request);
+    void chunks
+      .next()
+      .then(() => chunks.return!())
+      .then(() => response.end(request.url));
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const body = 'x'.repeat(2 ** 20);
+  for (const path of ['/first', '/second'])
+    socket.write(
+      `POST ${path} HTTP/1.1\r\nhost: a\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
+    );
+  let received = '';
+  for await (const chunk of socket) if ((received += String(chunk)).includes('/second')) break;
+  server.close();
+  expect(received).toMatch(/\/first.*\/second$/s);
+});

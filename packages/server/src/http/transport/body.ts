@@ -90,14 +90,16 @@ export function readBody(request: IncomingMessage, options: BodyOptions): Promis
 
 /**
  * Streams the body, for routes without a size limit. Backpressure slows the sender down to the reader's
- * pace.
+ * pace. If the reader stops early, the rest is discarded, so that the connection can serve another request.
  */
 export async function* streamBody(request: IncomingMessage): AsyncIterableIterator<Uint8Array> {
   receiving.set(request.socket, request);
   try {
-    for await (const chunk of request) yield chunk as Buffer;
+    for await (const chunk of request.iterator({ destroyOnReturn: false })) yield chunk as Buffer;
   } catch (error) {
     throw cutOff(error);
+  } finally {
+    request.resume();
   }
 }
 

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { beginImport, type ImportCounts } from '@themisdb/database';
 import { NdjsonReader, type ImportResponse } from '@themisdb/protocol';
+import { takeTurn } from '../../../requests/pipeline.ts';
 import { dataWrite } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson, errorBody } from '../../routing/schemas.ts';
@@ -9,6 +10,8 @@ import { json } from '../../transport/response.ts';
 import { arrowLines } from './arrow-lines.ts';
 
 const errorsDefault = 20;
+/** Such a line takes a turn like a large request, until it is written. */
+const longLineBytes: number = 2 ** 20;
 const bodyTypes = [ndjsonType, 'application/jsonl', arrowType];
 
 const query = z.strictObject({
@@ -81,8 +84,14 @@ export const importRoutes: readonly Route[] = [
             const isArrow = checkContentType(ctx.header('content-type'), bodyTypes) === arrowType;
             for await (const chunk of isArrow ? arrowLines(ctx, body, importer) : body) {
               if (slice.isOver) await slice.pause();
+              if (reader.openBytes >= longLineBytes)
+                ctx.endTurn ??= await takeTurn(ctx, lineBytesMax, ctx);
               ctx.deadline.checkProgress(describe);
               reader.pushTo(importer, chunk);
+              if (ctx.endTurn !== undefined && reader.openBytes < longLineBytes) {
+                void importer.flush().then(ctx.endTurn);
+                ctx.endTurn = undefined;
+              }
               await importer.ready();
               ctx.deadline.awaitClient();
             }

@@ -6,6 +6,7 @@ import { ownedPrefixBytes, ownerBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { KeyWrite, OwnerRange } from '../memory/record-writes.ts';
 import { SlotTable } from '../memory/slot-table.ts';
+import { ownersPerPage } from './disk-segment.ts';
 import type { ColumnBuilder } from './column.ts';
 import type { OwnerPage, Segment } from './segment.ts';
 import { without, type Deletions } from './slot-sets.ts';
@@ -151,10 +152,13 @@ export class MemorySegment implements Segment {
 
   ownerPages(): () => Reads<OwnerPage | undefined> {
     const table = this.#table;
-    const slots = table.livingIn(new Uint8Array(0), undefined).sort((a, b) => table.compare(a, b));
-    const owners = new Uint8Array(slots.length * ownerBytes);
-    slots.forEach((slot, i) => owners.set(table.ownerOf(slot), i * ownerBytes));
-    const pages = slots.length > 0 ? [{ owners, slots }] : [];
-    return () => immediately(pages.pop());
+    const sorted = table.livingIn(new Uint8Array(0), undefined).sort((a, b) => table.compare(a, b));
+    let start = 0;
+    return () => {
+      const slots = sorted.slice(start, (start += ownersPerPage));
+      const owners = new Uint8Array(slots.length * ownerBytes);
+      slots.forEach((slot, i) => owners.set(table.ownerOf(slot), i * ownerBytes));
+      return immediately(slots.length > 0 ? { owners, slots } : undefined);
+    };
   }
 }

@@ -27,6 +27,19 @@ const headlines: readonly (readonly [Case, through: string])[] = [
   [['Write documents concurrently', 'durable-write', 'one request each'], 'our client’s `put`'],
 ];
 
+const capacity = (what: string): string => `${what}: computed capacity over one node`;
+
+/** The README gives these of a cluster. */
+const clusterHeadlines: readonly Case[] = [
+  ['Pages on three nodes', 'cluster-sql', capacity('pages on 3x1')],
+  ['Pages on nine nodes', 'cluster-sql', capacity('pages on 9x10')],
+  ['Transactions on three nodes', 'cluster-sql', capacity('transactions on 3x1')],
+  ['Transactions on nine, with shard keys', 'cluster-sql', capacity('transactions on 9x10-keyed')],
+  ['Failover from a killed leader, p99', 'failover', 'killed, p99'],
+  ['Failover from a frozen leader, p99', 'failover', 'frozen, p99'],
+  ['Split a shard under load', 'split', 'rate'],
+];
+
 /** The plot compares these with PostgreSQL. */
 const plotted: readonly Case[] = [
   ...headlines.map(([each]) => each),
@@ -212,6 +225,18 @@ const topics: readonly Topic[] = [
     ],
   },
   {
+    title: 'Audit and encryption',
+    text: 'CPU time against the same statement on a plain table, with a warm cache. An encrypted search also fetches, decrypts and decodes the rows of its hits and candidates, which a plain one reads from its index.',
+    cases: [
+      ['An audited lookup', 'audited lookup'],
+      ['Encrypted: the keys of the ten best texts', 'encrypted text search, ten keys'],
+      ['Encrypted: the ten best texts', 'encrypted text search, ten texts'],
+      ['Encrypted: the ten nearest vectors', 'encrypted vector search, ten keys'],
+      ['Encrypted: the ten nearest places', 'encrypted geo search, ten keys'],
+      ['Encrypted: the average of a series', 'encrypted series, average'],
+    ].map(([label, what]): Case => [label!, 'protection-cost', `${what}: CPU time`]),
+  },
+  {
     title: 'Operations',
     text: 'Data moves while clients write. Backups count CPU time, against `pg_basebackup` and `pg_restore`.',
     cases: [
@@ -319,7 +344,7 @@ export function applicationsPlot(): string {
   return plotRatios('The CPU time of each statement, relative to PostgreSQL', ratios);
 }
 
-/** Replaces the rows of the README's table of speeds. */
+/** Replaces the README's two tables of speeds. */
 export function withHeadlines(readme: string): string {
   const rows = headlines.flatMap(([each, through]) =>
     withPostgres(each).map(({ label, result, peer }) => [
@@ -329,5 +354,12 @@ export function withHeadlines(readme: string): string {
     ]),
   );
   const head = ['One node, on two cores', 'Interface', 'Against PostgreSQL'];
-  return readme.replace(/(?<=## Speed\n\n)(\|.*\n)*/, `${table(head, rows)}\n`);
+  const ofCluster = clusterHeadlines
+    .flatMap(compare)
+    .map(({ label, result }) => [
+      label,
+      result.unit === 'score' ? `${result.value.toFixed(1)}× one node` : withUnit(result),
+    ]);
+  const tables = [table(head, rows), table(['A cluster', 'Result'], ofCluster)];
+  return readme.replace(/(?<=## Speed\n\n)((\|.*\n)+\n)*/, `${tables.join('\n\n')}\n\n`);
 }

@@ -553,6 +553,15 @@ export const published: readonly Section[] = [
         'reads, one request each': { ratio: 0.75 },
         'writes to three nodes': { ratio: 0.9 },
       },
+      'protection-cost': {
+        'audited lookup: CPU time': { value: 1.33 },
+        'lookup beside an audited table: calls': {},
+        'encrypted text search, ten keys: CPU time': { value: 1.3 },
+        'encrypted text search, ten texts: CPU time': { value: 1.3 },
+        'encrypted vector search, ten keys: CPU time': { value: 1.3 },
+        'encrypted geo search, ten keys: CPU time': { value: 1.3 },
+        'encrypted series, average: CPU time': {},
+      },
     },
   },
 ];

@@ -54,8 +54,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-function samplesIn(language: string): string[] {
-  return readme.match(new RegExp(`(?<=\`{3}${language}\n)[^]*?(?=\`{3})`, 'g'))!;
+function samplesIn(language: string, page = readme): string[] {
+  return page.match(new RegExp(`(?<=\`{3}${language}\n)[^]*?(?=\`{3})`, 'g'))!;
 }
 
 async function runModule(code: string, cwd = project, ...options: string[]): Promise<string> {
@@ -348,14 +348,15 @@ test('a bundler for browsers takes the client, without the server', async () => 
   expect(await runModule("import './dist/page.js'")).toBe('[{"n":1}]\n');
 });
 
-test("the README's component shows Ann's tasks from the first sample", async () => {
+test("the guide's component shows Ann's tasks from the README's first sample", async () => {
+  const guide = readFileSync(join(root, 'docs/how-to/live-queries.md'), 'utf8');
   const cwd = join(project, 'component');
   const libraries = ['drizzle-orm@0.45', 'react@19', 'react-test-renderer@19'];
   await run('npm', ['install', ...flags, '--prefix', cwd, ...libraries]);
   await runModule(embeddedSample!, cwd);
   const files = {
     'package.json': '{ "type": "module" }',
-    'tasks.jsx': samplesIn('jsx')[0]!,
+    'tasks.jsx': samplesIn('jsx', guide).find((sample) => sample.includes('function Tasks'))!,
     'schema.js': `import { integer, pgTable, text } from 'drizzle-orm/pg-core';
       export const projects = pgTable('projects', { id: integer(), name: text() });
       export const tasks = pgTable('tasks', { project: integer(), title: text() });`,

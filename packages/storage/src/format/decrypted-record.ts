@@ -44,18 +44,28 @@ export class DecryptedRecord implements StoredRecord {
   }
 
   read(path: AttributePath): Value {
-    const [name] = path.steps;
-    if (encryptionOf(this.collection, name!) === undefined) return this.stored.read(path);
-    const stored = this.stored.read({ steps: [name!] });
-    const value = this.#cipher.decryptValue(this.collection, this.uuid, name!, stored);
-    return valueOfPath(objectFrom({ [name!]: value }), path);
+    const name = path.steps[0]!;
+    if (encryptionOf(this.collection, name) === undefined) return this.stored.read(path);
+    if (isAttribute(path)) return this.#decrypt(name, this.stored.read(path));
+    const value = this.#decrypt(name, this.stored.read({ steps: [name] }));
+    return valueOfPath(objectFrom({ [name]: value }), path);
   }
 
   readPaths(reader: PathReader, target: Value[], offset = 0): void {
     this.stored.readPaths(reader, target, offset);
     for (const [n, path] of reader.paths.entries()) {
-      const isEncrypted = encryptionOf(this.collection, path.steps[0]!) !== undefined;
-      if (isEncrypted) target[offset + n] = this.read(path);
+      const name = path.steps[0]!;
+      if (encryptionOf(this.collection, name) === undefined) continue;
+      const stored = target[offset + n]!;
+      target[offset + n] = isAttribute(path) ? this.#decrypt(name, stored) : this.read(path);
     }
   }
+
+  #decrypt(name: string, stored: Value): Value {
+    return this.#cipher.decryptValue(this.collection, this.uuid, name, stored);
+  }
+}
+
+function isAttribute({ steps, expandAfter }: AttributePath): boolean {
+  return steps.length === 1 && expandAfter === undefined;
 }

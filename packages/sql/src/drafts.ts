@@ -66,14 +66,16 @@ export function appended(
   return result;
 }
 
+const editsSecond = (context: SqlContext): context is EditBudget =>
+  context instanceof EditBudget && context.position === 1;
+
 /** Concatenates the two arguments of a routine, of which either may be edited. */
-export function joined(
+export function concatenatedLists(
   first: readonly Value[],
   second: readonly Value[],
   context: SqlContext,
 ): Value[] {
-  if (!(context instanceof EditBudget) || context.position === 0)
-    return appended(first, second, context);
+  if (!editsSecond(context)) return appended(first, second, context);
   // The stack limits the number of a call's arguments.
   if (first.length > 1024) {
     context.spend(copyUnits(second));
@@ -105,6 +107,17 @@ export function merged(
   const result = writable(object, context);
   for (const [name, value] of entries) result[name] = value;
   return result;
+}
+
+/** Like `concatenatedLists`. Of two members with the same name, that of `second` remains. */
+export function concatenatedObjects(
+  first: ValueObject,
+  second: ValueObject,
+  context: SqlContext,
+): ValueObject {
+  if (!editsSecond(context)) return merged(first, Object.entries(second), context);
+  const added = Object.entries(first).filter(([name]) => !Object.hasOwn(second, name));
+  return merged(second, added, context);
 }
 
 export function without(

@@ -56,3 +56,13 @@ CREATE FUNCTION fronts() RETURNS text LANGUAGE plpgsql AS $$ DECLARE a int[]; b 
 SELECT fronts();
 --> SELECT 1 (fronts 25)
 --> ["{7,2,1,1,2,1} {6,8} {8,9} {1,2,1,1,2,1,2,1} {{5,6},{3,4},{0,2}} {{3,4},{1,2}}"]
+CREATE FUNCTION json_fronts() RETURNS text LANGUAGE plpgsql AS $$ DECLARE j jsonb := '1'; k jsonb; o jsonb := '{"a": {"x": 1}}'; p jsonb; q jsonb := '{"a": 0, "b": {"y": 2}}'; h hstore := 'a=>NULL'; g hstore; BEGIN j := '2' || j; j := '[3, [4]]' || j; k := j; j := '{"a": 5}' || j; j := j->2 || j; j[3][0] := '6'; o := q || o; p := o; o := '{"c": null}' || o; o := '{"c": 1}' || o; o['b']['y'] := '3'; o := o->'b' || o; o := '[7]' || o; h := 'a=>1, b=>2' || h; g := h; h := 'c=>3' || h; RETURN concat_ws(' ', j, k, o, p, q, h, g); END $$;
+--> CREATE FUNCTION
+SELECT json_fronts();
+--> SELECT 1 (json_fronts 25)
+--> ["[4, {\"a\": 5}, 3, [6], 2, 1] [3, [4], 2, 1] [7, {\"a\": {\"x\": 1}, \"b\": {\"y\": 3}, \"c\": null, \"y\": 3}] {\"a\": {\"x\": 1}, \"b\": {\"y\": 2}} {\"a\": 0, \"b\": {\"y\": 2}} \"a\"=>NULL, \"b\"=>\"2\", \"c\"=>\"3\" \"a\"=>NULL, \"b\"=>\"2\""]
+CREATE FUNCTION gaps() RETURNS text LANGUAGE plpgsql AS $$ DECLARE a int[] := '{1}'; b int[]; BEGIN a[2] := 2; b := a; a[5] := 5; a[3] := NULL; a[1] := a[5]; BEGIN a[NULL] := 0; EXCEPTION WHEN null_value_not_allowed THEN b[1] := 0; END; RETURN concat_ws(' ', a, b); END $$;
+--> CREATE FUNCTION
+SELECT gaps();
+--> SELECT 1 (gaps 25)
+--> ["{5,2,NULL,NULL,5} {0,2}"]

@@ -2,10 +2,10 @@
 import { equalValues, isArray, compareValues, type Value } from '@themisdb/base';
 import { callUnitsMax, documentUnits, elementUnits, spend } from '../budget.ts';
 import { type SqlContext, type SqlType } from '../contract.ts';
-import { appended, joined, spliced, writable } from '../drafts.ts';
+import { appended, concatenatedLists, spliced, writable } from '../drafts.ts';
 import { sqlError } from '../errors.ts';
 import { newer, volatile, type Library } from '../routines/definition.ts';
-import { edits, shallow, shaped, takesNulls, total } from '../routines/definition.ts';
+import { edits, editsEither, shallow, shaped, takesNulls, total } from '../routines/definition.ts';
 import { lowerBoundOf, otherLowerBound, type List } from '../types/containers.ts';
 import {
   asItem,
@@ -81,6 +81,17 @@ function slice(type: SqlType, items: List, [from, to, ...rest]: readonly number[
       );
 }
 
+/** Replaces one element of an array of one dimension, which grows as needed. */
+function withItem(items: List, at: number, value: Value, context: SqlContext): List {
+  const length = Math.max(at, items.length);
+  reserveElements(length, context, items.length);
+  spend(context, elementUnits * (length - items.length));
+  const list = writable(items, context);
+  while (list.length < at) list.push(null);
+  list[at - 1] = value;
+  return list;
+}
+
 /** Replaces the elements within `bounds`. Only an array of one dimension can grow. */
 function assign(
   element: SqlType,
@@ -150,7 +161,11 @@ function defineSubscripts(library: Library): void {
     'array_set_element(anyarray, anyelement, variadic int4) → anyarray',
     ({ result: { element } }) =>
       ([items, value, ...subscripts], context) => {
-        if (subscripts.length < shapeOf(element!, items ?? []).length) throw badSubscripts();
+        const dimensions = shapeOf(element!, items ?? []).length;
+        if (subscripts.length < dimensions) throw badSubscripts();
+        const at = subscripts[0] ?? 0;
+        if (subscripts.length === 1 && dimensions === 1 && at >= 1)
+          return withItem(items!, at, value, context);
         return assign(
           element!,
           items ?? [],
@@ -186,7 +201,7 @@ function concatenated(
   ) as [List, List];
   if (!equalValues(shapeOf(element, first).slice(1), shapeOf(element, second).slice(1)))
     throw sqlError('2202E', 'cannot concatenate incompatible arrays');
-  return joined(first, second, context);
+  return concatenatedLists(first, second, context);
 }
 
 function accumulated(
@@ -288,7 +303,7 @@ export function defineArrayShapes(library: Library): void {
     ({ result }) =>
       (args, context) =>
         concatenated(result.element!, ...args, context),
-    { ...flags, editedArguments: [0, 1] },
+    { ...flags, ...editsEither },
   );
   library.define<[List]>('unnest(anyarray) → setof anyelement', ([items]) => items, shallow);
   // The operand of ANY and ALL.

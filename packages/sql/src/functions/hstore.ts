@@ -1,9 +1,17 @@
 /** The operators and functions of the extension hstore. */
 import type { Value } from '@themisdb/base';
-import { merged, without } from '../drafts.ts';
+import { concatenatedObjects, merged, without } from '../drafts.ts';
 import { sqlError } from '../errors.ts';
 import type { Library } from '../routines/definition.ts';
-import { edits, shallow, shaped, slow, stable, takesNulls } from '../routines/definition.ts';
+import {
+  edits,
+  editsEither,
+  shallow,
+  shaped,
+  slow,
+  stable,
+  takesNulls,
+} from '../routines/definition.ts';
 import { fitted, type List } from '../types/containers.ts';
 import {
   hstoreJson,
@@ -72,8 +80,8 @@ export function defineHstore(library: Library): void {
   );
   library.define<[Hstore, Hstore]>(
     '|| hs_concat(hstore, hstore) → hstore',
-    ([a, b], context) => merged(a, Object.entries(b), context),
-    edits,
+    ([a, b], context) => concatenatedObjects(a, b, context),
+    editsEither,
   );
   library.define<[Hstore, string]>(
     '- delete(hstore, text) → hstore',

@@ -10,10 +10,18 @@ import {
   type Budget,
 } from '../budget.ts';
 import { type SqlContext, type SqlType } from '../contract.ts';
-import { appended, merged, spliced, without, writable } from '../drafts.ts';
+import {
+  concatenatedLists,
+  concatenatedObjects,
+  merged,
+  spliced,
+  without,
+  writable,
+} from '../drafts.ts';
 import { sqlError, sqlstateOf } from '../errors.ts';
 import {
   edits,
+  editsEither,
   shallow,
   shaped,
   stable,
@@ -477,11 +485,11 @@ function defineJsonb(library: Library): void {
     '|| jsonb_concat(jsonb, jsonb) → jsonb',
     (args, context) => {
       const [a, b] = [fromJsonb(args[0]), fromJsonb(args[1])];
-      if (isJsonObject(a) && isJsonObject(b)) return merged(a, Object.entries(b), context);
+      if (isJsonObject(a) && isJsonObject(b)) return concatenatedObjects(a, b, context);
       const [first, second] = [a, b].map((part) => (isArray(part) ? part : [part])) as [List, List];
-      return appended(first, second, context);
+      return concatenatedLists(first, second, context);
     },
-    edits,
+    editsEither,
   );
   library.define<[Value, string]>(
     '- jsonb_delete(jsonb, text) → jsonb',

@@ -207,6 +207,7 @@ export const newer: RoutineFlags = { isNewer: true };
 
 /** For routines that return their first argument with a change. */
 export const edits: RoutineFlags = { editedArguments: [0] };
+export const editsEither: RoutineFlags = { editedArguments: [0, 1] };
 
 /** For routines that regard the dimensions of arrays. */
 export const shaped: RoutineFlags = { isShaped: true };

@@ -90,7 +90,8 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Execution)
     const joined: Row[] = [];
     try {
       for (const row of batch) {
-        if (when !== undefined && !(await run.evaluate((context) => when(row, context)))) {
+        const isWanted = when === undefined || run.evaluateFor(when, row);
+        if (!(isWanted instanceof Promise ? await isWanted : isWanted)) {
           row[register] = [];
           continue;
         }

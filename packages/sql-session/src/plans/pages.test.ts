@@ -106,6 +106,17 @@ test('a LIMIT does not hide that few rows pass an EXISTS under OR', () =>
     expect(rowsRead).toBeLessThan(30);
   }));
 
+test('an EXISTS under OR is expected to pass as many rows as its subquery finds', () =>
+  withNotes(async ({ sql }) => {
+    const expected = async (condition: string): Promise<number> => {
+      const [first] = await sql.rows(`EXPLAIN SELECT id FROM notes n
+        WHERE author = 8 OR EXISTS (SELECT FROM replies WHERE note > n.id AND ${condition})`);
+      return Number(/rows=(\d+)/.exec(first!)![1]);
+    };
+    expect(await expected('id = -1 AND author = 7')).toBeLessThan(30);
+    expect(await expected('author > 0')).toBeGreaterThan(500);
+  }));
+
 test('a subquery for each row changes to a set, whatever a LIMIT has promised', longTest, () =>
   withCountingSql(1, async ({ sql, measure }) => {
     await sql.rows(

@@ -10,6 +10,7 @@ import {
 } from '@themisdb/expression';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { binary, isNotNull, reference } from '../../plan/build.ts';
+import { emptinessTest } from '../../plan/emptiness-test.ts';
 import type { Binary, Expression } from '../../plan/expression.ts';
 import type {
   CollectNode,
@@ -32,7 +33,7 @@ import { attributeWithInteger } from '../implied-conditions.ts';
 import type { RuleContext } from '../rule.ts';
 import { moveFiltersUp } from '../rules/move-filters-up.ts';
 import { acceptsFilters } from '../rules/push-into-derived.ts';
-import { emptinessTest, withoutLimit } from '../rules/replace-count-with-join.ts';
+import { withoutLimit } from '../rules/replace-count-with-join.ts';
 import { limitAfter, rowsWanted } from '../rules/sort-limit.ts';
 import { orderKeysOf } from './goal.ts';
 import { hasNoEffects, isRowByRow } from './join-graph.ts';

@@ -124,7 +124,7 @@ function* planBestForm(
 
 /**
  * The cost of the list that has replaced a correlated subquery in `form`, or Infinity. The share of the rows that pass
- * EXISTS is only a guess, which makes a LIMIT seem near. With a list, it is an estimate, so a cheap list is the safer form.
+ * EXISTS is a rough estimate, which can make a LIMIT seem near. The cost of a list does not depend on it, so a cheap list is the safer form.
  */
 function* costOfList(node: PlanNode, form: Pipeline, context: SearchContext): Steps<number> {
   const list = form.find(({ id }) => id === node.id);

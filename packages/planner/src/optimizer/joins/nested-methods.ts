@@ -5,9 +5,10 @@ import { operandsOf } from '@themisdb/expression';
 import { builtIn } from '@themisdb/sql';
 import type { DerivedNode, JoinNode, PlanNode, SubqueryNode, FilterNode } from '../../plan/node.ts';
 import { isUncorrelated } from '../../plan/variables.ts';
-import { buildCost, costs, shares } from '../cost-factors.ts';
+import { buildCost, costs } from '../cost-factors.ts';
 import { estimateNode } from '../cost.ts';
 import { acceptsFilters, withFilters } from '../rules/push-into-derived.ts';
+import { shareMatching } from '../statistics/estimator.ts';
 import { hasNoEffects, isLoop, type ReadyFilters } from './join-graph.ts';
 import {
   withEstimate,
@@ -162,12 +163,7 @@ function* planJoin(node: JoinNode, load: Load, context: SearchContext): Steps<Pl
   let body = yield* context.plan(node.body, { ...load, wanted: endsAtMatch ? 1 : Infinity });
   if (kind === 'left' && load.share < 1 && !body.isSingle)
     body = yield* context.plan(node.body, { ...load, wanted: Math.max(1, body.rows * load.share) });
-  const matched = Math.min(1, body.rows);
-  const rows = {
-    left: Math.max(1, body.rows),
-    semi: matched,
-    anti: Math.max(shares.equality, 1 - matched),
-  }[kind];
+  const rows = kind === 'left' ? Math.max(1, body.rows) : shareMatching(kind, body.rows);
   return {
     ...body,
     nodes: [{ ...node, body: body.nodes, fanOut: rows }],

@@ -1,17 +1,9 @@
-import type { Expression } from '../../plan/expression.ts';
+import { emptinessTest } from '../../plan/emptiness-test.ts';
 import type { Pipeline, SubqueryNode } from '../../plan/node.ts';
 import { variablesOfNode } from '../../plan/variables.ts';
 import { hasNoEffects, isRowByRow } from '../joins/join-graph.ts';
 import type { Rule } from '../rule.ts';
 import { keyOf } from '../../plan/join-keys.ts';
-
-/** Whether each comparison of a length holds for an empty array, and otherwise for all others. */
-const holdsIfEmpty: Readonly<Record<string, boolean>> = {
-  '> 0': false,
-  '!= 0': false,
-  '>= 1': false,
-  '== 0': true,
-};
 
 /** `FILTER LENGTH(subquery) > 0` is AQL's EXISTS. It becomes a semi-join, and `== 0` an anti-join. */
 export const replaceCountWithJoin: Rule = {
@@ -39,20 +31,6 @@ export const replaceCountWithJoin: Rule = {
     return out;
   },
 };
-
-/** Matches a condition that tests only whether the array in a variable is empty, or is not. */
-export function emptinessTest(
-  condition: Expression,
-): { readonly array: string; readonly isEmpty: boolean } | undefined {
-  if (condition.type !== 'Binary' || condition.right.type !== 'Number') return undefined;
-  const { operator, left, right } = condition;
-  const isEmpty = holdsIfEmpty[`${operator} ${right.value}`];
-  const [list] =
-    left.type === 'FunctionCall' && /^(LENGTH|COUNT)$/.test(left.name) ? left.arguments : [];
-  return isEmpty !== undefined && list?.type === 'Reference'
-    ? { array: list.name, isEmpty }
-    : undefined;
-}
 
 /** Removes a final LIMIT that has no bearing on whether there is a row. */
 export function withoutLimit(nodes: Pipeline): Pipeline {

@@ -2,6 +2,7 @@ import { isArray, isObject, thresholds, type Value } from '@themisdb/base';
 import { truthy, isMovable, operandsOf, arrayElements } from '@themisdb/expression';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { reference } from '../../plan/build.ts';
+import { emptinessTest } from '../../plan/emptiness-test.ts';
 import type { Expression } from '../../plan/expression.ts';
 import type { Pipeline, ScanNode } from '../../plan/node.ts';
 import { conjuncts, disjuncts, substitute } from '../../plan/rewrite.ts';
@@ -228,6 +229,10 @@ export class Estimator {
     // Such a filter passes all rows or none, and the plan matters only in the first case.
     if (rowVariablesOf(filter).length === 0) return 1;
     if (filter.type !== 'Binary') return isMovable(filter) ? shares.other : 1;
+    // An EXISTS that could not become a join passes the same rows as that join.
+    const test = emptinessTest(filter);
+    const matches = test && this.sizes.get(test.array);
+    if (matches !== undefined) return shareMatching(test!.isEmpty ? 'anti' : 'semi', matches);
     const { operator, left, right } = filter;
     if (operator === '||') {
       const sides = disjuncts(filter);
@@ -310,6 +315,12 @@ export class Estimator {
     this.#evaluated.set(print, values);
     return values;
   }
+}
+
+/** The share of the outer rows that pass a join, if each is expected to have this many matches. */
+export function shareMatching(kind: 'semi' | 'anti', matches: number): number {
+  const matched = Math.min(1, matches);
+  return kind === 'semi' ? matched : Math.max(shares.equality, 1 - matched);
 }
 
 function product(factors: readonly number[]): number {

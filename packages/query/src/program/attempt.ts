@@ -97,6 +97,7 @@ export class Attempt implements ExecutionServices {
   #bytesLeft = 0;
   #slicesLeft = 0;
   #reads = 0;
+  #catalog: Transaction['catalog'] | undefined;
   #table: CollectionInfo | undefined;
   #reader: TableReader | undefined;
   #readers: Map<CollectionInfo, TableReader> | undefined;
@@ -120,7 +121,7 @@ export class Attempt implements ExecutionServices {
       this.counters = noCounts();
       this.out = [];
       this.misses = 0;
-      this.deferred = this.shared = undefined;
+      this.deferred = this.shared = this.#catalog = undefined;
       this.context.beginTimeSlice();
     }
     this.#refill();
@@ -225,8 +226,9 @@ export class Attempt implements ExecutionServices {
     throw tooLarge;
   }
 
+  /** A transaction with privileges would check them, and make a new object, each time. */
   get catalog(): Transaction['catalog'] {
-    return this.transaction.catalog;
+    return (this.#catalog ??= this.transaction.catalog);
   }
 
   /** Each table is opened once. */

@@ -156,13 +156,15 @@ async function* joinByLists(
   run: Execution,
 ): AsyncGenerator<AnyBatch, number, void> {
   const { transaction } = run;
+  const { catalog } = transaction;
   const table = transaction.reader(links.collection);
   let rows: Batch = [];
   let at = from;
   for (; at < outers.length; at++) {
     const outer = outers[at]!;
-    const value = await run.evaluate((context) => near(outer, context));
-    const fars = links.tryRead(value, table, transaction.catalog);
+    const computing = run.evaluateFor(near, outer);
+    const value = computing instanceof Promise ? await computing : computing;
+    const fars = links.tryRead(value, table, catalog);
     if (fars === undefined) break;
     run.counters.scannedIndex += fars.length;
     for (const far of fars) {

@@ -15,7 +15,8 @@ export interface AdjacencyCacheDeps extends AdjacencyBuildDeps {
 
 /**
  * Loading adjacency lists reads all edges, so it is put off until traversals have requested one vertex for
- * every this many edges. The first lists of a collection do not wait if traversals need records without them.
+ * every this many edges. The first lists of a collection, or the first with the attributes of a policy, do not wait if
+ * traversals need records without them.
  */
 const edgesPerVertexAsked = 1000;
 /** The expected memory for an edge without weights, and for its share of the vertices. */
@@ -75,7 +76,8 @@ export class AdjacencyCache {
     if (collection === undefined || (collection.type !== 'edge' && link === undefined)) return;
     const asked = (this.#verticesAsked.get(id) ?? 0) + vertices.length;
     this.#verticesAsked.set(id, asked);
-    const isUrgent = needsRecords === true && !this.#builds.has(id);
+    const addsLabels = attributes.labelled.length > (kept.at(-1)?.source.labelled.length ?? 0);
+    const isUrgent = needsRecords === true && (addsLabels || !this.#builds.has(id));
     if (!isUrgent && asked * edgesPerVertexAsked < counters.get(id)) return;
     const source = { collection, link, ...attributes };
     if (this.#deps.canSpare(this.#bytesFor(source) - bytesOf(this.buildsOf(id))))

@@ -6,7 +6,8 @@ type Destroyable = EventEmitter & { destroy(): void };
 /** Passes an exception in any listener of `emitter`, also in that of a library, to `onError`. */
 export function guardEvents(emitter: EventEmitter, onError: (error: unknown) => void): void {
   const emit = emitter.emit.bind(emitter);
-  emitter.emit = (...args: Parameters<typeof emit>): boolean => {
+  // V8 allocates a function in the old generation if its literal is assigned to a property.
+  const guarded = (...args: Parameters<typeof emit>): boolean => {
     try {
       return emit(...args);
     } catch (error) {
@@ -14,6 +15,7 @@ export function guardEvents(emitter: EventEmitter, onError: (error: unknown) => 
       return true;
     }
   };
+  emitter.emit = guarded;
 }
 
 /** The boundary of a client's socket or stream. After a bug it is destroyed, which ends its requests like a disconnect. */

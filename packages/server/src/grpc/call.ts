@@ -68,7 +68,11 @@ export class Call {
       stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       stream.destroy();
     });
-    stream.once('close', free);
+    stream.once('close', () => {
+      free();
+      // Node.js keeps a closed stream until a full collection, and its listeners would keep the whole call.
+      stream.removeAllListeners();
+    });
     // V8 allocates a function in the old generation if its literal is assigned to a property.
     const onLogin: OnLogin = (principal) => {
       peer.onLogin?.(principal);

@@ -299,7 +299,7 @@ test('the package is small, has no dependencies, and has the licences of its lib
     .map((path) => statSync(join(installed, path)))
     .flatMap((entry) => (entry.isFile() ? entry.size : []));
   expect(sizes.length).toBeLessThan(1500);
-  expect(sizes.reduce((a, b) => a + b)).toBeLessThan(100e6);
+  expect(sizes.reduce((a, b) => a + b)).toBeLessThan(90e6);
   expect(readFileSync(join(installed, 'package.json'), 'utf8')).not.toContain('"dependencies"');
   const notices = readFileSync(join(installed, 'THIRD-PARTY-NOTICES.txt'), 'utf8');
   for (const name of ['rocksdb-native', 'yaml', '@noble/hashes', 'zstd-sys'])

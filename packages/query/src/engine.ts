@@ -182,7 +182,7 @@ class Engine implements QueryEngine {
 
   start(request: PlanRequest): Awaitable<QueryRun> {
     const turn = this.scheduler.admit(request.holder);
-    return turn === undefined ? this.#start(request) : turn.then(() => this.#start(request));
+    return turn === undefined ? this.#start(request) : turn.then(this.#start.bind(this, request));
   }
 
   #start(request: PlanRequest): Awaitable<QueryRun> {
@@ -244,6 +244,15 @@ class Engine implements QueryEngine {
       : scopeOfPlan(launch.request, prepared);
     const catching = store.catchUp(scope);
     if (catching === false && scope === undefined) return this.#launchNow(prepared, launch);
+    return this.#launchAfter(catching, scope, prepared, launch);
+  }
+
+  #launchAfter(
+    catching: Awaitable<boolean>,
+    scope: ReturnType<typeof scopeOfPlan> | undefined,
+    prepared: Prepared,
+    launch: Launch,
+  ): Awaitable<QueryRun> {
     if (catching instanceof Promise) this.scheduler.end();
     return andThen(catching, (isCaughtUp) => {
       const consistency = merge(launch.request.consistency, { isCaughtUp, scope });
@@ -281,11 +290,7 @@ class Engine implements QueryEngine {
         : new ReadingQuery(this.#host, deps);
     try {
       const starting = query.start();
-      if (!(starting instanceof Promise)) return query;
-      return starting.then(
-        () => query,
-        (error: unknown) => failQuery(error, request),
-      );
+      return starting instanceof Promise ? whenStarted(starting, query, request) : query;
     } catch (error) {
       return failQuery(error, request);
     }
@@ -619,4 +624,15 @@ function scopeOfPlan({ namespace }: QueryRequest, { plan }: Prepared): TableScop
   if (scope === undefined)
     scopes.set(plan, (scope = { namespace, isWhole: areAllWhole(plan.reads) }));
   return scope;
+}
+
+function whenStarted(
+  starting: Promise<void>,
+  query: QueryRun,
+  request: PlanRequest,
+): Promise<QueryRun> {
+  return starting.then(
+    () => query,
+    (error: unknown) => failQuery(error, request),
+  );
 }

@@ -73,7 +73,16 @@ export class ProgramRun {
     });
     settings.scheduler.begin(settings.name);
     const reading = program.read(attempt, transaction, this.#query.prepared.params);
-    if (!(reading instanceof Promise)) return this.#accept(reading, attempt);
+    return reading instanceof Promise
+      ? this.#acceptAfter(reading, attempt)
+      : this.#accept(reading, attempt);
+  }
+
+  #acceptAfter(
+    reading: Promise<Value[] | Abandonment>,
+    attempt: Attempt,
+  ): Promise<Value[] | undefined> {
+    const { settings } = this.#deps;
     settings.scheduler.end();
     return reading.then((rows) => {
       const { killError } = this.#query;

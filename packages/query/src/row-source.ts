@@ -1,5 +1,4 @@
 import {
-  andThen,
   noItems,
   perform,
   preciseNowMs,
@@ -91,12 +90,16 @@ export class RowSource {
   /** Makes the reads that need no execution. Returns the result if that was all, as for a lookup by key. */
   read(): Awaitable<Value[] | undefined> {
     const reading = this.#readByProgram(0);
-    return andThen(reading, (rows) => {
-      if (rows === undefined) return undefined;
-      if (!this.#program.program!.hasEffects && !this.prepared.plan.modifies) return rows;
-      this.#programRows = rows;
-      return undefined;
-    });
+    return reading instanceof Promise
+      ? reading.then(this.#takeRows.bind(this))
+      : this.#takeRows(reading);
+  }
+
+  #takeRows(rows: Value[] | undefined): Value[] | undefined {
+    if (rows === undefined) return undefined;
+    if (!this.#program.program!.hasEffects && !this.prepared.plan.modifies) return rows;
+    this.#programRows = rows;
+    return undefined;
   }
 
   /** Prepares the policies from `start` on first, or the program would have to wait at its first rows and begin again. */
@@ -105,13 +108,16 @@ export class RowSource {
     const tables = this.#program.program?.tablesWithPolicies ?? noItems;
     for (let i = start; i < tables.length; i++) {
       const preparing = transaction.guard?.preparePolicies(tables[i]!);
-      if (preparing !== undefined)
-        return preparing.then(() => {
-          if (this.killError !== undefined) throw this.killError;
-          return this.#readByProgram(i + 1);
-        });
+      if (preparing !== undefined) return this.#readAfter(preparing, i + 1);
     }
     return this.#program.read(transaction, this.startedWallMs);
+  }
+
+  #readAfter(preparing: Promise<void>, next: number): Promise<Value[] | undefined> {
+    return preparing.then(() => {
+      if (this.killError !== undefined) throw this.killError;
+      return this.#readByProgram(next);
+    });
   }
 
   /** Begins the execution that computes the rest. It takes its snapshot now, and does no work until rows are asked for. */

@@ -60,14 +60,16 @@ export class StatementSlots {
     const limits = this.#limitsOf(user);
     if (limits === undefined) return undefined;
     const name = callerNameOf(user.principal);
-    let person = this.#people.get(name);
-    if (person === undefined) {
-      person = new PersonSlots(this.#timers, limits, () => this.#people.delete(name));
-      this.#people.set(name, person);
-    }
+    const person = this.#people.get(name) ?? this.#add(name, limits);
     if (person.tryEnter(user)) return undefined;
     if (!hasBegun && person.waiting >= waitingStatementsMax) throw tooManyStatements(name, limits);
     return this.#wait(person, user, waiter.signal, hasBegun ? undefined : limits);
+  }
+
+  #add(name: string, limits: SlotLimits): PersonSlots {
+    const person = new PersonSlots(this.#timers, limits, () => this.#people.delete(name));
+    this.#people.set(name, person);
+    return person;
   }
 
   async #wait(

@@ -106,7 +106,8 @@ export class Connection implements Batch<SqlServices> {
   /** The state that the client's relay knows, if it has one. */
   #reportedState: SessionState | undefined;
   #batches = 0;
-  #handled = 0;
+  /** The number of messages that have followed each other without a wait for input. */
+  #pipelined = 0;
   /** After an error in the extended protocol, messages are ignored up to the next Sync. */
   #isSkipping = false;
   #isInBatch = false;
@@ -283,8 +284,8 @@ export class Connection implements Batch<SqlServices> {
       const flushing = endsBatch ? this.#ready() : mustFlush ? wire.flush() : undefined;
       if (flushing !== undefined) yield flushing;
       // A long pipeline may never have to wait for I/O.
-      if (++this.#handled % 64 === 0 && wire.reader.buffered > 0)
-        yield* awaited(this.#slice.next());
+      if (wire.reader.buffered === 0) this.#pipelined = 0;
+      else if (++this.#pipelined % 64 === 0) yield* awaited(this.#slice.next());
       if (endsBatch) return;
       // A mere yield from a socket's callback would resume before the next poll for I/O.
       if (frame.length >= longMessageBytes) yield this.services.env.timers.sleep(1);
@@ -420,8 +421,9 @@ export class Connection implements Batch<SqlServices> {
       else params[i] = type.receive(given);
       // Each conversion can take a call's whole budget.
       if (isCostly(params[i]!) && this.#hasRunLong && this.#slice.isOver)
-        return this.#pauseWith(params.slice(start, i + 1), () =>
-          this.#bindFrom(i + 1, params, message, statement),
+        return this.#pauseWith(
+          params.slice(start, i + 1),
+          this.#bindFrom.bind(this, i + 1, params, message, statement),
         );
     }
     session.portals.bind(portal, statement, params).formats = resultFormats;

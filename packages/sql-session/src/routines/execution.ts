@@ -121,6 +121,14 @@ interface Compiled extends SlotForms {
 const compiled = new WeakMap<object, WeakMap<Sql, Compiled[]>>();
 const formsMax = 256;
 
+function formsOf(engine: object, sql: Sql): Compiled[] {
+  let all = compiled.get(engine);
+  if (all === undefined) compiled.set(engine, (all = new WeakMap()));
+  let forms = all.get(sql);
+  if (forms === undefined) all.set(sql, (forms = []));
+  return forms;
+}
+
 const sameType = (a: ModifiedType | undefined, b: ModifiedType | undefined): boolean =>
   a?.type === b?.type && a?.typmod === b?.typmod && a?.domain === b?.domain;
 
@@ -166,6 +174,8 @@ export class RoutineExecution {
         readonly context: StatementContext;
         readonly clock: Value;
         readonly variant: string;
+        /** The queries that have been prepared in this state, for the later rounds of a loop. */
+        prepared: WeakMap<CodeStatement, PreparedStatement> | undefined;
       }
     | undefined;
 
@@ -200,6 +210,7 @@ export class RoutineExecution {
       context,
       variant,
       clock: clockOf(context),
+      prepared: undefined,
     });
   }
 
@@ -244,11 +255,8 @@ export class RoutineExecution {
     // The rules for live queries are applied to plans.
     const isLive = this.#transaction.onHiddenClock !== undefined;
     if (isLive && target?.part === undefined && sql !== firstParameter) return undefined;
-    const { whole, variant, running, context } = this.#state;
-    const { engine } = this.session;
-    if (!compiled.has(engine)) compiled.set(engine, new WeakMap());
-    let forms = compiled.get(engine)!.get(sql);
-    if (forms === undefined) compiled.get(engine)!.set(sql, (forms = []));
+    const { whole, variant } = this.#state;
+    const forms = formsOf(this.session.engine, sql);
     for (const form of forms)
       if (
         form.variant === variant &&
@@ -259,6 +267,16 @@ export class RoutineExecution {
         forms.splice(forms.indexOf(form), 1);
         break;
       }
+    return this.#addForm(forms, sql, slots, target);
+  }
+
+  #addForm(
+    forms: Compiled[],
+    sql: Sql,
+    slots: Slots,
+    target: AssignmentTarget | undefined,
+  ): CodeExpression | undefined {
+    const { whole, variant, running, context } = this.#state;
     const reads = new CatalogReads(whole);
     const given = sql.slots.map((slot) => slots.types[slot]!);
     const node = soleExpression(sql.parsed.tree);
@@ -359,29 +377,29 @@ export class RoutineExecution {
   }
 
   /** Returns the value of a variable in which an element or a field is replaced. */
-  *withPart({ slot, part }: Target, { value, type }: Datum, slots: Slots): Task<Value> {
+  withPart({ slot, part }: Target, { value, type }: Datum, slots: Slots): Task<Datum> {
     const { sql } = part!;
-    if (!partAssignments.has(sql))
-      partAssignments.set(sql, {
+    let assignment = partAssignments.get(sql);
+    if (assignment === undefined) {
+      assignment = {
         ...sql,
         parsed: selecting({ ParamRef: { number: -1 } }),
         slots: [...sql.slots, slots.values.length],
         names: [...sql.names, { path: ['$-1'], parameter: sql.slots.length + 1 }],
-      });
+      };
+      partAssignments.set(sql, assignment);
+    }
+    const { inputCollation, declaredCollations, recordFields, drafts } = slots;
     const more = {
-      ...slots,
-      values: [...slots.values, value],
-      types: [...slots.types, plain(type)],
+      values: slots.values.concat([value]),
+      types: slots.types.concat([plain(type)]),
+      inputCollation,
+      declaredCollations,
+      recordFields,
+      drafts,
     };
-    return (yield* this.evaluate(
-      partAssignments.get(sql)!,
-      more,
-      {
-        ...slots.types[slot]!,
-        part: part!,
-      },
-      slot,
-    )).value;
+    const { type: whole, typmod, domain } = slots.types[slot]!;
+    return this.evaluate(assignment, more, { type: whole, typmod, domain, part: part! }, slot);
   }
 
   /** Validates what has been read so far, before the client is told of it. */
@@ -446,7 +464,13 @@ export class RoutineExecution {
         if (making instanceof Promise) yield making;
       }
       const rows = this.#asStatement(
-        () => andThen(prepareStatement(session, statement, declared, running.transaction), run),
+        () =>
+          andThen(
+            isQuery
+              ? this.#prepareQuery(statement, declared)
+              : prepareStatement(session, statement, declared, running.transaction),
+            run,
+          ),
         isWrite,
       );
       return rows instanceof Promise ? yield* awaited(rows) : rows;
@@ -458,6 +482,25 @@ export class RoutineExecution {
       if (mayCommit && session.block.transaction !== undefined)
         this.#adopt(session.block.transaction);
     }
+  }
+
+  #prepareQuery(
+    statement: CodeStatement,
+    declared: readonly SqlType[],
+  ): Awaitable<PreparedStatement> {
+    const state = this.#state;
+    const known = state.prepared?.get(statement);
+    if (known !== undefined) return known;
+    const preparing = prepareStatement(
+      this.session,
+      statement,
+      declared,
+      state.running.transaction,
+    );
+    // The catalog can change during a wait.
+    if (!(preparing instanceof Promise))
+      (state.prepared ??= new WeakMap()).set(statement, preparing);
+    return preparing;
   }
 
   #mustBeAllowed({ kind }: Pick<PreparedStatement, 'kind'>, text: string): void {

@@ -110,6 +110,7 @@ export class Frame implements Slots {
       isWhole ? target.slot : undefined,
     );
     if (type !== undefined) return this.#put(target, datum.value);
+    if (target.part !== undefined) return yield* this.assign(target, datum);
     // The output parameters of a function have no modifiers, so nothing is unknown about its result.
     const call = sqlTree.nodeAs(soleExpression(sql.parsed.tree), 'FuncCall');
     const isKnown =
@@ -124,7 +125,7 @@ export class Frame implements Slots {
     const type = this.typeOf(target);
     if (type !== undefined) return this.#put(target, yield* this.execution.convert(datum, type));
     if (part !== undefined)
-      return this.#store(slot, yield* this.execution.withPart(target, datum, this));
+      return this.#store(slot, (yield* this.execution.withPart(target, datum, this)).value);
     if (datum.type.fields === undefined && datum.value !== null)
       throw sqlError('42804', 'cannot assign non-composite value to a record variable');
     this.recordFields[slot] = columns ?? this.#fieldsOf(datum);

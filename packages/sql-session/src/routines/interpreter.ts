@@ -421,9 +421,19 @@ export class Interpreter implements Place {
   }
 
   /** Runs a static or a dynamic statement. */
-  *#query({ sql, using }: Source, rowsMax: number, into?: ValueList): Task<Rows | undefined> {
+  #query({ sql, using }: Source, rowsMax: number, into?: ValueList): Task<Rows | undefined> {
+    return using === undefined
+      ? this.#execution.query(sql, this.#frame, rowsMax, into)
+      : this.#execute(sql, using, rowsMax, into);
+  }
+
+  *#execute(
+    sql: Sql,
+    using: readonly Sql[],
+    rowsMax: number,
+    into?: ValueList,
+  ): Task<Rows | undefined> {
     const execution = this.#execution;
-    if (using === undefined) return yield* execution.query(sql, this.#frame, rowsMax, into);
     const source = yield* this.#required<string>(sql, text, 'query string argument of EXECUTE');
     const args: Datum[] = [];
     for (const each of using) args.push(yield* this.#evaluate(each));

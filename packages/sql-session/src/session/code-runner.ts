@@ -90,11 +90,11 @@ export class SessionCodeRunner implements CodeRunner {
     const own = this.#own?.request === this.#origin.writer ? this.#own : undefined;
     const session = this.#clientSession ?? own?.session;
     if (session === undefined) return () => this.close();
-    const restoreSettings = session.parameters.mark();
-    const restoreBlock = session.block.markWithoutLocks();
+    const settings = session.parameters.mark();
+    const others = session.block.markWithoutLocks();
     return () => {
-      restoreBlock();
-      restoreSettings();
+      session.block.rollBackSession(others);
+      session.parameters.rollBackTo(settings);
     };
   }
 

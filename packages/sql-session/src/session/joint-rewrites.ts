@@ -1,6 +1,5 @@
 // A text of ALTER TABLE statements that begins with a rewrite runs as one statement. Its tables are therefore copied while
 // they are written, and switch together. See `OnlineRewrites`.
-import { perform } from '@themisdb/base';
 import { sqlTree } from '@themisdb/planner';
 import type { pg } from '@themisdb/sql';
 import { changesPlacement } from '../ddl/tables/placement.ts';
@@ -35,8 +34,7 @@ export async function joinRewrites(
   all: readonly AdHocStatement[],
 ): Promise<SessionStatement> {
   const parts: SessionStatement[] = [];
-  for (const i of all.keys())
-    parts.push(await perform(session.preparer.prepareAdHoc(text, all, i)));
+  for (const i of all.keys()) parts.push(await session.preparer.prepareAdHoc(text, all, i));
   const [first, ...others] = parts as [SessionStatement, ...SessionStatement[]];
   const execute: SessionStatement['prepared']['execute'] = async (params, options) => {
     let result: StatementResult = await first.prepared.execute(params, options);

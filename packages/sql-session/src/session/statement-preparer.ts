@@ -4,6 +4,7 @@ import {
   andThen,
   awaited,
   isThemisError,
+  noItems,
   perform,
 } from '@themisdb/base';
 import { type ParsedStatement, sqlError, sqlstateOf } from '@themisdb/sql';
@@ -54,15 +55,26 @@ export class StatementPreparer implements Preparer {
       this.parse(text, this.#session.engine.cache.parseAdHoc(text, this.#session.roles.current)),
     );
     if (all.length > 1) throw severalCommands();
-    return yield* this.prepareAdHoc(text, all, 0);
+    return yield* awaited(this.prepareAdHoc(text, all, 0));
   }
 
   /** Prepares one of the statements of a text, by means of its template if it can. See statement/shapes/shape.ts. */
-  *prepareAdHoc(
+  prepareAdHoc(
     source: string,
     all: readonly AdHocStatement[],
     index: number,
-    declared: Declared = [],
+    declared: Declared = noItems,
+  ): Awaitable<SessionStatement> {
+    return all.length === 1 && all[0]!.template === undefined
+      ? this.prepareParsed(source, all[0], declared)
+      : perform(this.#prepareByTemplate(source, all, index, declared));
+  }
+
+  *#prepareByTemplate(
+    source: string,
+    all: readonly AdHocStatement[],
+    index: number,
+    declared: Declared,
   ): Task<SessionStatement> {
     const given = all[index];
     const hasOwnTree = given?.template === undefined;
@@ -74,10 +86,7 @@ export class StatementPreparer implements Preparer {
     const parsed =
       hasOwnTree && all.length > 1 ? yield* this.#session.engine.cache.withTemplate(given!) : given;
     const template = parsed?.template;
-    if (parsed === undefined || template === undefined) {
-      const preparing = prepareAsWritten();
-      return preparing instanceof Promise ? yield* awaited(preparing) : preparing;
-    }
+    if (parsed === undefined || template === undefined) return yield* awaited(prepareAsWritten());
     this.#session.mustBeUsable(parsed);
     let prepared: PreparedStatement | undefined;
     try {

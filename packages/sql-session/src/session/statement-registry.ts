@@ -1,13 +1,14 @@
 import type { Value, Account } from '@themisdb/base';
 import { sqlError, types, untyped } from '@themisdb/sql';
 import { statementBytes, type SessionStatement } from '../statement/portal.ts';
+import type { PreparedMark } from '../statement/statement-mark.ts';
 
 /** The prepared statements of a session, by name. The unnamed statement has the empty name. */
 export class StatementRegistry {
   readonly #statements = new Map<string, SessionStatement>();
   readonly #memory: Account;
   /** All marks since the last `beforeCommand` share this object, so that a mark copies nothing. */
-  #marked: { statements?: ReadonlyMap<string, SessionStatement> } | undefined;
+  #marked: PreparedMark | undefined;
 
   constructor(memory: Account) {
     this.#memory = memory;
@@ -46,15 +47,16 @@ export class StatementRegistry {
     );
   }
 
-  /** Returns the function that undoes later PREPARE and DEALLOCATE commands, for a statement that is repeated. */
-  mark(): () => void {
-    const marked = (this.#marked ??= {});
-    return () => {
-      if (marked.statements === undefined) return;
-      this.beforeCommand();
-      this.close();
-      for (const [name, statement] of marked.statements) this.add(name, statement);
-    };
+  mark(): PreparedMark {
+    return (this.#marked ??= {});
+  }
+
+  /** Undoes the later PREPARE and DEALLOCATE commands, for a statement that is repeated. */
+  rollBackTo({ statements }: PreparedMark): void {
+    if (statements === undefined) return;
+    this.beforeCommand();
+    this.close();
+    for (const [name, statement] of statements) this.add(name, statement);
   }
 
   /** Call it before PREPARE and DEALLOCATE. The messages of the protocol never arrive within a statement. */

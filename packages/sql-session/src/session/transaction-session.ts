@@ -101,12 +101,12 @@ export class TransactionSession extends RequestSession implements TransactionSql
       await runner.materializeCursors();
       const transaction = block.transaction!;
       const { writes } = transaction;
-      const undoSettings = parameters.mark();
+      const settings = parameters.mark();
       let result: Result;
       try {
         result = await block.run(work);
       } catch (error) {
-        undoSettings();
+        parameters.rollBackTo(settings);
         throw this.#reported(error);
       }
       if (transaction.writes === writes || parameters.get('transaction_read_only') !== 'on')

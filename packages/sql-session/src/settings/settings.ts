@@ -76,6 +76,11 @@ function withName(names: ReadonlySet<string>, key: string): ReadonlySet<string> 
 /** Copies a text, because a substring would keep all of the original in memory. */
 const detached = (text: string): string => ` ${text}`.slice(1);
 
+export interface SettingsMark {
+  readonly values: SettingValues;
+  readonly customNames: CustomNames;
+}
+
 const noNames: CustomNames = { all: new Set(), trusted: new Set() };
 const none: ReadonlyMap<string, string> = new Map();
 
@@ -179,13 +184,13 @@ export class SqlSettings {
   }
 
   /** Returns the function that undoes all later changes, as if they had never been made. A rollback uses `restore` instead. */
-  mark(): () => void {
-    const values = this.#values;
-    const names = this.#customNames;
-    return () => {
-      this.#customNames = names;
-      if (this.#values !== values) this.restore(values);
-    };
+  mark(): SettingsMark {
+    return { values: this.#values, customNames: this.#customNames };
+  }
+
+  rollBackTo({ values, customNames }: SettingsMark): void {
+    this.#customNames = customNames;
+    if (this.#values !== values) this.restore(values);
   }
 
   /** The values for `adopt`, of which a later one replaces an earlier one. It trusts them all. */

@@ -1,5 +1,4 @@
 import {
-  andThen,
   appended,
   Cancellation,
   noItems,
@@ -149,13 +148,18 @@ export class Portal {
   fill(): Awaitable<void> {
     if (!this.#isFinal) throwIfAborted(this.cancellation);
     const source = this.#source!;
-    return andThen(source.next(), (batch) => {
-      if (batch === undefined) {
-        this.commandTag = source.commandTag;
-        this.#source = undefined;
-        source.close();
-      } else if (batch.length > 0) this.#buffer(batch);
-    });
+    const next = source.next();
+    return next instanceof Promise
+      ? next.then(this.#receive.bind(this, source))
+      : this.#receive(source, next);
+  }
+
+  #receive(source: StatementResult, batch: readonly SqlRow[] | undefined): void {
+    if (batch === undefined) {
+      this.commandTag = source.commandTag;
+      this.#source = undefined;
+      source.close();
+    } else if (batch.length > 0) this.#buffer(batch);
   }
 
   #buffer(batch: readonly SqlRow[]): void {

@@ -643,8 +643,10 @@ function startIn(
 ): Awaitable<void> {
   const { statement, params, cancellation: signal, beforeFirstRead, isLazy, isDeferred } = portal;
   const options = { transaction, write, signal, beforeFirstRead, isLazy, isDeferred };
-  return andThen(statement.prepared.execute(params, options), (result) => portal.start(result));
+  return andThen(statement.prepared.execute(params, options), startWith, portal);
 }
+
+const startWith = (result: StatementResult, portal: Portal): void => portal.start(result);
 
 /** A query cannot be repeated once rows have been sent (R1), so the later reads of a long result must not conflict. */
 function* startPinned(transaction: Transaction, portal: Portal): Task<void> {

@@ -1,12 +1,22 @@
 import { noItems } from '@themisdb/base';
 import type { SessionMark } from '@themisdb/query';
 import { sqlError } from '@themisdb/sql';
+import type { SettingsMark } from '../settings/settings.ts';
 import type { DrawnValues } from '../system-catalog/functions/sequences.ts';
-import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
+import type { SessionStatement } from './portal.ts';
+import type { BlockMark, BlockOwner, TransactionBlock } from './transaction-block.ts';
+
+/** The prepared statements at the time of the mark. They are copied only before a command changes them. */
+export interface PreparedMark {
+  statements?: ReadonlyMap<string, SessionStatement>;
+}
 
 interface Session extends BlockOwner {
   readonly block: TransactionBlock;
-  readonly statements: BlockOwner['statements'] & { mark(): () => void };
+  readonly statements: BlockOwner['statements'] & {
+    mark(): PreparedMark;
+    rollBackTo(mark: PreparedMark): void;
+  };
 }
 
 /**
@@ -18,12 +28,12 @@ interface Session extends BlockOwner {
  */
 export class StatementMark implements SessionMark {
   readonly #session: Session;
-  readonly #restoreSettings: () => void;
+  readonly #settings: SettingsMark;
   readonly #drawn: DrawnValues;
   readonly #drawCount: number;
   readonly #lastAdvisoryCall: object;
-  readonly #restoreBlock: () => void;
-  readonly #restorePrepared: () => void;
+  readonly #block: BlockMark;
+  readonly #prepared: PreparedMark;
   readonly #usedCursor: () => string | undefined;
   /** Each releases the advisory locks of an abandoned attempt, unless a later one has taken them again. */
   #releases: readonly (() => void)[] = noItems;
@@ -31,12 +41,12 @@ export class StatementMark implements SessionMark {
 
   constructor(session: Session) {
     this.#session = session;
-    this.#restoreSettings = session.parameters.mark();
+    this.#settings = session.parameters.mark();
     this.#drawn = session.sequences.markDrawn();
     this.#drawCount = session.sequences.reusable?.values.length ?? 0;
     this.#lastAdvisoryCall = session.advisoryLocks.lastCall;
-    this.#restoreBlock = session.block.markWithoutLocks();
-    this.#restorePrepared = session.statements.mark();
+    this.#block = session.block.markWithoutLocks();
+    this.#prepared = session.statements.mark();
     this.#usedCursor = session.portals.markPositions();
   }
 
@@ -53,10 +63,10 @@ export class StatementMark implements SessionMark {
         `the statement met a concurrent change, and cannot run again because it has used cursor "${cursor}"`,
         { hint: 'Retry the transaction, or lock the rows before the statement.' },
       );
-    const { sequences, advisoryLocks } = this.#session;
-    this.#restoreBlock();
-    this.#restoreSettings();
-    this.#restorePrepared();
+    const { block, parameters, statements, sequences, advisoryLocks } = this.#session;
+    block.rollBackSession(this.#block);
+    parameters.rollBackTo(this.#settings);
+    statements.rollBackTo(this.#prepared);
     sequences.restoreDrawn(this.#drawn);
     sequences.reusable?.rewind(this.#drawCount);
     this.#releases = [...this.#releases, advisoryLocks.undoCalls(this.#lastAdvisoryCall)];

@@ -104,6 +104,16 @@ export interface CommitObserver {
 
 const savepointsMax = 10_000;
 
+type MarkOf<Part extends { mark(): unknown }> = ReturnType<Part['mark']>;
+
+export interface BlockMark {
+  readonly overrides: typeof noOverrides;
+  readonly sequences: MarkOf<BlockOwner['sequences']>;
+  readonly roles: MarkOf<BlockOwner['roles']>;
+  readonly channels: MarkOf<BlockOwner['listener']>;
+  readonly portals: MarkOf<PortalRegistry>;
+}
+
 /** The session to which a transaction block belongs. */
 export interface BlockOwner extends SqlScope {
   readonly parameters: SqlSettings;
@@ -774,28 +784,32 @@ export class TransactionBlock implements ConstraintModes {
   markSession(): () => void {
     const { advisoryLocks } = this.#owner;
     const { mark } = advisoryLocks;
-    const restore = this.markWithoutLocks();
+    const others = this.markWithoutLocks();
     return () => {
       advisoryLocks.releaseTransactionLocks(mark);
-      restore();
+      this.rollBackSession(others);
     };
   }
 
-  /** Like `markSession`, but the advisory locks stay. */
-  markWithoutLocks(): () => void {
+  /** Marks the same as `markSession`, except for the advisory locks. */
+  markWithoutLocks(): BlockMark {
     const owner = this.#owner;
-    const overrides = this.#overrides;
-    const sequences = owner.sequences.mark();
-    const roles = owner.roles.mark();
-    const channels = owner.listener.mark();
-    const portals = owner.portals.mark();
-    return () => {
-      this.#overrides = overrides;
-      owner.sequences.rollBackTo(sequences);
-      owner.roles.rollBackTo(roles);
-      owner.listener.rollBackTo(channels);
-      owner.portals.rollBackTo(portals);
+    return {
+      overrides: this.#overrides,
+      sequences: owner.sequences.mark(),
+      roles: owner.roles.mark(),
+      channels: owner.listener.mark(),
+      portals: owner.portals.mark(),
     };
+  }
+
+  rollBackSession({ overrides, sequences, roles, channels, portals }: BlockMark): void {
+    const owner = this.#owner;
+    this.#overrides = overrides;
+    owner.sequences.rollBackTo(sequences);
+    owner.roles.rollBackTo(roles);
+    owner.listener.rollBackTo(channels);
+    owner.portals.rollBackTo(portals);
   }
 
   addSavepoint(name: string): void {

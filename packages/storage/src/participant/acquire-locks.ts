@@ -1,12 +1,4 @@
-import {
-  awaited,
-  hasCode,
-  noItems,
-  perform,
-  thenReturn,
-  type Awaitable,
-  type Task,
-} from '@themisdb/base';
+import { hasCode, noItems, thenReturn, type Awaitable } from '@themisdb/base';
 import { keyBytes, keyText, ownedPrefixBytes, type KeyText } from '../format/keys.ts';
 import { Footprint } from '../commit/footprint.ts';
 import { lockModes } from '../commit/lock-modes.ts';
@@ -16,7 +8,6 @@ import type { Holder } from './lock-table.ts';
 import { matchesSchema, mustOwnKey, ownedIn } from './preconditions.ts';
 import type { Prepared } from './prepared-transactions.ts';
 import type { LockRequest, LockResult } from './shard.ts';
-import type { Timestamp } from '../contract/transaction.ts';
 import { isWholeRing } from '../format/owned-ranges.ts';
 
 /** A request waits for at most this long, so that it ends well within the timeout of its RPC. */
@@ -145,17 +136,22 @@ class Acquisition {
     const needsNewest = isStale || (mustSee && this.#isChangedSince(views.current.index));
     const upTo = needsNewest ? clock.now() : acceptsProposed ? 0n : holder.dependsOn;
     const status = isStale ? 'stale' : isChanged ? 'changed' : 'unchanged';
-    return perform(this.#readAndAnswer(status, upTo));
+    const applying = upTo === 0n ? undefined : pipeline.visibleUpTo(upTo);
+    return applying === undefined
+      ? this.#read(status)
+      : applying.then(this.#read.bind(this, status));
   }
 
-  /** Reads the requested row once the commits up to `upTo` are visible. A row that is absent stays unlocked. */
-  *#readAndAnswer(status: LockResult['status'], upTo: Timestamp): Task<LockResult> {
-    const { pipeline, engine } = this.#context;
-    const applying = upTo === 0n ? undefined : pipeline.visibleUpTo(upTo);
-    if (applying !== undefined) yield applying;
+  #read(status: LockResult['status']): Awaitable<LockResult> {
     const { read } = this.#request;
-    const reading = read && engine.get(read);
-    const value = reading instanceof Promise ? yield* awaited(reading) : reading;
+    const reading = read && this.#context.engine.get(read);
+    return reading instanceof Promise
+      ? reading.then(this.#answer.bind(this, status))
+      : this.#answer(status, reading);
+  }
+
+  /** A requested row that is absent stays unlocked. */
+  #answer(status: LockResult['status'], value: Uint8Array | undefined): LockResult {
     if (!this.#isCurrent()) return this.#result('waiting');
     if (value !== undefined || this.#readText === undefined) return this.#result(status, value);
     for (const { key, modes } of this.#request.locks) {

@@ -1,4 +1,4 @@
-import { noItems, thresholds, type Awaitable, type ValueObject, type Task } from '@themisdb/base';
+import { noItems, thresholds, type Awaitable, type ValueObject } from '@themisdb/base';
 import { mustKeepShardKey, type CollectionInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
 import { mergePatch, toStored } from '@themisdb/storage/commit';
@@ -234,14 +234,32 @@ export class RowChange {
   }
 
   /** Completes step 2: has the new row admitted, encodes it, and derives the changes of its index entries. */
-  *encode(): Task<void> {
-    const { collection, admit } = this;
+  encode(): Promise<void> | undefined {
+    const { admit } = this;
+    const document = this.#document;
+    if (admit === undefined || document === undefined) return this.#encodeAdmitted();
+    return admit(document).then(this.#encodeAdmitted.bind(this));
+  }
+
+  #encodeAdmitted(): Promise<void> | undefined {
+    const { collection, place } = this;
+    // An index may need several time slices for the old or the new document.
+    const precomputing = precomputeEntries(
+      this.#state,
+      collection,
+      place.key,
+      this.#old,
+      this.#document,
+    );
+    if (precomputing !== undefined) return precomputing.then(this.#encodeNow.bind(this));
+    this.#encodeNow();
+    return undefined;
+  }
+
+  #encodeNow(): void {
+    const { collection } = this;
     const state = this.#state;
     const document = this.#document;
-    if (admit !== undefined && document !== undefined) yield admit(document);
-    // An index may need several time slices for the old or the new document.
-    const precomputing = precomputeEntries(state, collection, this.place.key, this.#old, document);
-    if (precomputing !== undefined) yield precomputing;
     if (document !== undefined) {
       const { arena, limits } = state.deps;
       const copied = this.#hasAllColumns ? undefined : this.before;

@@ -301,7 +301,8 @@ export class TransactionWriter {
   *#store(change: RowChange): Task<WriteResult> {
     const state = this.#state;
     const { collection, rules } = change;
-    yield* change.encode();
+    const encoding = change.encode();
+    if (encoding !== undefined) yield encoding;
     if (this.#mustPause(collection, rules)) yield state.slice.pause();
 
     const reading = readStoredFor(state, change);
@@ -351,7 +352,7 @@ export class TransactionWriter {
     const setting = this.#setNewRow(change, row);
     if (setting instanceof Promise) yield setting;
     if (change.options.step !== 'propose') return yield* this.#store(change);
-    yield* change.encode();
+    yield* awaited(change.encode());
     const { collection, uuid, key, body } = change;
     return { uuid, key, after: new BufferedRecord(collection, uuid, body!, this.#state.cell) };
   }
@@ -486,14 +487,14 @@ export class TransactionWriter {
     if (admit !== undefined) yield admit(row);
     const removal = change.asRemoval();
     removal.decode(removal.neededColumns());
-    yield* removal.encode();
+    yield* awaited(removal.encode());
     bufferChange(state, removal, yield* awaited(readStoredFor(state, removal)));
     // The rules have run already, and would compute the generated columns that the update has kept.
     const stored = storedFormOf(state, collection, undefined, row, true);
     const document = change.rules!.encrypt?.(stored.document, stored.uuid) ?? stored.document;
     const insertion = new RowChange(state, 'insert', collection, noOptions);
     insertion.setInserted({ ...stored, document });
-    yield* insertion.encode();
+    yield* awaited(insertion.encode());
     const { after } = bufferChange(
       state,
       insertion,
@@ -593,7 +594,7 @@ function setInserted(
   change.setInserted(storedFormOf(state, change.collection, rules, row, change.isTyped));
 }
 
-const encode = (_: void, change: RowChange): Awaitable<void> => perform(change.encode());
+const encode = (_: void, change: RowChange): Awaitable<void> => change.encode();
 
 const isEncoded = (change: Attempted): change is RowChange => change instanceof RowChange;
 

@@ -1,14 +1,23 @@
 // The part of `request-cost` that counts a read through each entry point, and the work for one row of many.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { untilQuiet } from '../../harness/cpu-time.ts';
-import { startThemis } from '../../harness/themis.ts';
+import { startThemis, type ThemisServer } from '../../harness/themis.ts';
 import type { Context } from '../../harness/workload.ts';
 import { placeOfThemis, startProgram } from '../embedded/program.ts';
 import { connectAll, sendMany } from '../embedded/protocols.ts';
-import { batchRows, createTracker, longResultRows, projects } from '../embedded/tracker.ts';
-import { probe, probeFlags, type Counts } from './meters.ts';
+import {
+  batchRows,
+  createTracker,
+  longResultRows,
+  newIssue,
+  projects,
+  statements,
+} from '../embedded/tracker.ts';
+import { metrics, probe, probeFlags, type Counts } from './meters.ts';
 
 const rows = 5000;
 const reads = 3000;
+const repeatedBatches = 4;
 
 type Counted = AsyncIterable<[request: string, Counts]>;
 
@@ -44,10 +53,45 @@ export async function* countProtocols(context: Context): Counted {
       await warmUp(context, work);
       yield [`read through ${name}`, await countsOf(context, 'heap', work)];
     }
+    yield* countRepeatedWork(context, themis);
   } finally {
     await protocols.close();
     await themis.stop();
   }
+}
+
+/** Counts what a batch writes, and the work that the repetitions of a statement should share. */
+async function* countRepeatedWork({ folder }: Context, { client, server }: ThemisServer): Counted {
+  const during = async (work: () => Promise<unknown>): Promise<Counts> => {
+    const end = await metrics([server], folder);
+    await work();
+    // The engine counts a key when it has left the buffer before RocksDB.
+    await sleep(1000);
+    await untilQuiet(server.pid!);
+    return await end();
+  };
+  let serial = 0;
+  const insert = async (batches: number): Promise<void> => {
+    for (let n = 0; n < batches; n++)
+      await client.sql(
+        statements.batch,
+        Array.from({ length: batchRows }, () => newIssue(serial++)).flat(),
+      );
+  };
+  await during(() => insert(1));
+  const repeated = await during(() => insert(repeatedBatches));
+  yield [
+    'row of a batch',
+    { 'keys written': repeated['keys written']! / (repeatedBatches * batchRows) },
+  ];
+  yield ['repeated batch', { parses: repeated['parses']! / repeatedBatches }];
+
+  const page = (limit: number, project: number): Promise<unknown> =>
+    client.sql(statements.page.replace(/LIMIT \d+/, `LIMIT ${limit}`), [project]);
+  // A first plan samples the tables, and is made again afterwards.
+  await page(1, 1);
+  const first = await during(() => Promise.all(Array.from({ length: 50 }, () => page(2, 1))));
+  yield ['50 simultaneous first runs', { plans: first['plans']! }];
 }
 
 /** The counts include the program that calls `db.sql`. */

@@ -52,10 +52,12 @@ const limits: Readonly<Record<string, Counts>> = {
   'read through HTTP': { 'heap kB': 44, 'old bytes': 600 },
   'read through GraphQL': { 'heap kB': 54, 'old bytes': 600 },
   'read through gRPC': { 'heap kB': 90, 'old bytes': 600 },
-  'read through db.sql': { 'heap kB': 21.5, 'old bytes': 600, calls: 1200 },
+  'read through db.sql': { 'heap kB': 20, 'old bytes': 600, calls: 1200 },
   'row of a long result': { 'heap kB': 1.2, calls: 180 },
   'update in a loop': { 'heap kB': 28, calls: 1750 },
-  'row of a batch': { 'heap kB': 20, calls: 1950 },
+  'row of a batch': { 'heap kB': 20, calls: 1950, 'keys written': 6.1 },
+  'repeated batch': { parses: 0 },
+  '50 simultaneous first runs': { plans: 1 },
 };
 
 /**

@@ -106,17 +106,6 @@ test('a LIMIT does not hide that few rows pass an EXISTS under OR', () =>
     expect(rowsRead).toBeLessThan(30);
   }));
 
-test('an EXISTS under OR is expected to pass as many rows as its subquery finds', () =>
-  withNotes(async ({ sql }) => {
-    const expected = async (condition: string): Promise<number> => {
-      const [first] = await sql.rows(`EXPLAIN SELECT id FROM notes n
-        WHERE author = 8 OR EXISTS (SELECT FROM replies WHERE note > n.id AND ${condition})`);
-      return Number(/rows=(\d+)/.exec(first!)![1]);
-    };
-    expect(await expected('id = -1 AND author = 7')).toBeLessThan(30);
-    expect(await expected('author > 0')).toBeGreaterThan(500);
-  }));
-
 test('a subquery for each row changes to a set, whatever a LIMIT has promised', longTest, () =>
   withCountingSql(1, async ({ sql, measure }) => {
     await sql.rows(
@@ -127,8 +116,14 @@ test('a subquery for each row changes to a set, whatever a LIMIT has promised', 
       'CREATE INDEX ON replies (note)',
     );
     const replies = 'SELECT FROM replies WHERE note = n.id AND author';
+    // If the statistics show that few rows pass, the plan does not count on an early end.
+    const rare = `SELECT id FROM notes n WHERE author = 7 OR EXISTS (${replies} = 7) ORDER BY id LIMIT 20`;
+    expect((await measure(rare)).recordsFetched).toBeLessThan(100);
     for (const [condition, ids] of [
-      [`EXISTS (${replies} = 7)`, [4, 7, 504, 1004, 1007, 1504, 2004, 2007, 2504]],
+      [
+        `EXISTS (${replies} BETWEEN 7 AND 7 + 0 * n.id)`,
+        [4, 7, 504, 1004, 1007, 1504, 2004, 2007, 2504],
+      ],
       [`NOT EXISTS (${replies} NOT IN (1, 2))`, [1, 7, 501, 1001, 1007, 1501, 2001, 2007, 2501]],
       [
         `EXISTS (${replies} > n.author + 498)`,

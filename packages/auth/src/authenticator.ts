@@ -26,6 +26,8 @@ export interface AuthenticatorOptions extends PasswordOptions {
  * const principal = await authenticator.authenticate({ type: 'bearer', token });
  */
 export class Authenticator {
+  /** Undefined without an issuer. */
+  readonly groups: GroupUsers | undefined;
   readonly #state: AuthState;
   readonly #password: PasswordMethod;
   readonly #methods: readonly AuthMethod[];
@@ -35,18 +37,11 @@ export class Authenticator {
     const { env, state, oidc } = options;
     this.#state = state;
     this.#hasIssuer = oidc !== undefined;
+    this.groups = oidc && new GroupUsers(state, env, oidc);
     this.#password = new PasswordMethod(state, env.clock, options);
     // `ApiTokenMethod` rejects every bearer token that it does not know, so OIDC comes first.
     this.#methods = [
-      ...(oidc === undefined
-        ? []
-        : [
-            new OidcMethod(
-              state,
-              new OidcVerifier(oidc, env),
-              new GroupUsers(state, env.clock, oidc),
-            ),
-          ]),
+      ...(oidc ? [new OidcMethod(state, new OidcVerifier(oidc, env), this.groups!)] : []),
       new ApiTokenMethod(state, env.clock),
       this.#password,
     ];

@@ -23,7 +23,12 @@ export {
   type Trust,
   type SignedRequest,
 } from './signed-requests/verify-signed-request.ts';
-export type { RevocationRecord, TokenRecord, UserRecord } from './state/auth-records.ts';
+export type {
+  RevocationRecord,
+  TokenGroups,
+  TokenRecord,
+  UserRecord,
+} from './state/auth-records.ts';
 export { AuthState } from './state/auth-state.ts';
 export { mayRevoke, type AuthRecord } from './state/auth-records.ts';
 export { AuthStore } from './state/auth-store.ts';

@@ -64,6 +64,7 @@ export async function startTestIssuer(publicKey?: object): Promise<TestIssuer> {
       expired: await tokenWith({ exp: now() - 61 }),
       endless: await tokenWith({ exp: undefined }),
       early: await tokenWith({ nbf: now() + 3600 }),
+      premature: await tokenWith({ iat: now() + 3600 }),
       large: await tokenWith({ more: 'x'.repeat(11_000) }),
       nameless: await tokenWith({ sub: undefined }),
       unknownUser: await tokenWith({ sub: 'eve' }),

@@ -5,10 +5,10 @@
  * ends running requests. The newest token decides: an older one that is still valid cannot bring a group back.
  * Users that an administrator has created are never changed.
  */
-import { hasCode, type Clock } from '@themisdb/base';
+import { hasCode, type Env } from '@themisdb/base';
 import { isDeepEqual } from '@themisdb/catalog';
 import type { AuditDetails } from '../audit/audit-log.ts';
-import { plainRole, type UserRecord } from '../state/auth-records.ts';
+import { plainRole, type TokenGroups, type UserRecord } from '../state/auth-records.ts';
 import type { AuthSnapshot } from '../state/auth-snapshot.ts';
 import type { AuthState } from '../state/auth-state.ts';
 import { groupsIn } from '../state/claims.ts';
@@ -22,6 +22,8 @@ export interface GroupOptions {
   readonly groups: readonly string[];
   /** Resolves when the audit log has the change. */
   readonly recordChange: (details: AuditDetails) => Promise<unknown>;
+  /** Returns what `newestToken` gives on the other nodes that respond. */
+  readonly askOthers: (name: string) => Promise<readonly TokenGroups[]>;
 }
 
 /** The names that an issuer may choose. */
@@ -33,22 +35,23 @@ const rememberedMax = 100_000;
 
 export class GroupUsers {
   readonly #state: AuthState;
-  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #env: Pick<Env, 'clock' | 'log'>;
   readonly #options: GroupOptions;
   readonly #rules: readonly GroupRule[];
   /** The last snapshot in which a token has called for no change. */
   readonly #agreed = new WeakMap<VerifiedToken, AuthSnapshot>();
   /**
    * By user, the newest token that this node has seen. The user records only those that have changed its roles, because
-   * a write for each renewed token would be too costly.
+   * a write for each renewed token would be too costly. Before a change, the other nodes are therefore asked.
    */
-  readonly #newest = new Map<string, NonNullable<UserRecord['sso']>>();
+  readonly #newest = new Map<string, TokenGroups>();
+  readonly #unknownRoles = new Set<string>();
   /** By user. A page sends many requests with its first token. */
   readonly #updating = new Map<string, Promise<void>>();
 
-  constructor(state: AuthState, clock: Pick<Clock, 'nowMs'>, options: GroupOptions) {
+  constructor(state: AuthState, env: Pick<Env, 'clock' | 'log'>, options: GroupOptions) {
     this.#state = state;
-    this.#clock = clock;
+    this.#env = env;
     this.#options = options;
     this.#rules = options.groups.map(parseGroupRule);
   }
@@ -66,9 +69,14 @@ export class GroupUsers {
     return updating;
   }
 
+  newestToken(name: string): TokenGroups | undefined {
+    return this.#newest.get(name);
+  }
+
   async #update(token: VerifiedToken): Promise<void> {
     const state = this.#state;
-    await state.catchUp();
+    const [seen] = await Promise.all([this.#options.askOthers(token.name), state.catchUp()]);
+    this.#newestOf(token, seen);
     const wanted = this.#changed(token, state.snapshot);
     if (wanted === undefined) return;
     state.store.mustOwnUsers();
@@ -106,12 +114,16 @@ export class GroupUsers {
       throw unauthenticated(
         `the user ${name} belongs to another subject of the issuer; an administrator can remove it with: themisdb user remove`,
       );
-    const sso = this.#newestOf(token, old);
+    if (old === undefined && token.issuedMs <= (snapshot.removalMsOf(token.subject) ?? -Infinity))
+      throw unauthenticated(`the user ${name} was removed after this token was issued`);
+    const sso = this.#newestOf(token, [old?.sso]);
     const groups = sso.groups.filter((each) => this.#isMapped(each));
     const { grants, memberOf: mapped } = rolesOfGroups(this.#rules, groups);
     const isSqlRole = (role: string): boolean =>
       snapshot.user(role) !== undefined && snapshot.user(role)!.sso === undefined;
     const memberOf = mapped.filter(isSqlRole);
+    for (const { role } of grants) if (!snapshot.roles.has(role)) this.#warnOfUnknown(role);
+    for (const role of mapped) if (!isSqlRole(role)) this.#warnOfUnknown(role);
     if (isDeepEqual([grants, memberOf], [old?.grants ?? [], old?.sql?.memberOf ?? []]))
       return undefined;
     // Nobody may take the name of a role that a rule names before an administrator has created it.
@@ -122,7 +134,7 @@ export class GroupUsers {
       type: 'user',
       name,
       oid: snapshot.nextUserOid,
-      createdMs: this.#clock.nowMs(),
+      createdMs: this.#env.clock.nowMs(),
     };
     return {
       ...user,
@@ -137,20 +149,27 @@ export class GroupUsers {
   /** Returns the groups of the newest token that is known of a token's subject. */
   #newestOf(
     { name, subject, issuedMs, person }: VerifiedToken,
-    stored: UserRecord | undefined,
-  ): NonNullable<UserRecord['sso']> {
+    others: readonly (TokenGroups | undefined)[],
+  ): TokenGroups {
     const claimed = groupsIn(person.claims!, this.#options.groupsClaim);
     let newest = {
       subject,
       issuedMs,
       groups: claimed.filter((each) => this.#isMapped(each)) as readonly string[],
     };
-    for (const known of [stored?.sso, this.#newest.get(name)])
+    for (const known of [...others, this.#newest.get(name)])
       if (known?.subject === subject && known.issuedMs > newest.issuedMs) newest = known;
     this.#newest.delete(name);
     this.#newest.set(name, newest);
     if (this.#newest.size > rememberedMax) this.#newest.delete(this.#newest.keys().next().value!);
     return newest;
+  }
+
+  /** The configuration cannot be checked at the start, because a role may be created later. */
+  #warnOfUnknown(role: string): void {
+    if (this.#unknownRoles.has(role)) return;
+    this.#unknownRoles.add(role);
+    this.#env.log.write('warn', 'oidc.groups names a role that does not exist', { role });
   }
 
   #isMapped(name: string): boolean {

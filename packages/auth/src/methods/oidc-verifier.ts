@@ -88,6 +88,9 @@ export class OidcVerifier {
     );
     const missing = this.#config.require.find((one) => !hasClaim(claims, one));
     if (missing !== undefined) throw refused(`it lacks the claim ${missing}`);
+    // It would count as the newest token of its user until then.
+    if ((payload.iat ?? 0) > this.#env.clock.nowMs() / 1000 + clockToleranceSeconds)
+      throw refused('its "iat" claim is in the future; check the clock of the issuer');
     const untilMs = Math.min(payload.exp! * 1000, this.#env.clock.nowMs() + cacheMs);
     const endsMs = (payload.exp! + clockToleranceSeconds) * 1000;
     const issuedMs = (payload.iat ?? payload.exp!) * 1000;

@@ -1,5 +1,6 @@
 import { andThen } from '@themisdb/base';
 import type { Principal } from '@themisdb/database';
+import { mayLogIn } from '../state/auth-records.ts';
 import type { AuthState } from '../state/auth-state.ts';
 import { passwordIdOf } from '../state/token.ts';
 import type { GroupUsers } from './group-users.ts';
@@ -34,14 +35,7 @@ export class OidcMethod implements AuthMethod {
   #principalOf(token: VerifiedToken, hasCaughtUp: boolean): Principal | Promise<Principal> {
     const { name, endsMs, person } = token;
     const user = this.#state.snapshot.user(name);
-    const hasLeft =
-      user?.sso !== undefined && user.grants.length + (user.sql?.memberOf.length ?? 0) === 0;
-    if (
-      user !== undefined &&
-      user.password === undefined &&
-      user.sql?.canLogIn !== false &&
-      !hasLeft
-    )
+    if (user !== undefined && user.password === undefined && mayLogIn(user))
       return { type: 'user', name, passwordId: noPasswordId, endsMs, person };
     if (!hasCaughtUp) return this.#state.catchUp().then(() => this.#userOf(token, true));
     throw unauthenticated(

@@ -29,12 +29,15 @@ export interface UserRecord {
   /** An open server accepts a password that is easy to guess. It stops working once the server requires logins. */
   readonly hasCommonPassword?: boolean | undefined;
   /** Set if single sign-on has created the user. Its roles then follow the mapped `groups` of its newest token. */
-  readonly sso?: {
-    readonly subject: string;
-    readonly groups: readonly string[];
-    readonly issuedMs: number;
-  };
+  readonly sso?: TokenGroups;
   readonly createdMs: number;
+}
+
+/** The mapped groups in a token of single sign-on. */
+export interface TokenGroups {
+  readonly subject: string;
+  readonly groups: readonly string[];
+  readonly issuedMs: number;
 }
 
 /** An API key, login token or one-time code, stored under the key `token:<id>`. */
@@ -99,10 +102,13 @@ export interface SigningKey {
   readonly secret: string;
 }
 
-/** Keeps the oid of a removed user from being used again. It is stored under the key `counter`. */
+/** What remains of removed users. It is stored under the key `counter`. */
 export interface CounterRecord {
   readonly type: 'counter';
+  /** Keeps their oids from being used again. */
   readonly nextUserOid: number;
+  /** The last removed users of single sign-on, oldest first, whom an earlier token must not create again. */
+  readonly removedSubjects?: readonly (readonly [hash: string, removedMs: number])[];
 }
 
 export type AuthRecord =
@@ -110,6 +116,13 @@ export type AuthRecord =
 
 export function isFullAdmin({ role, namespaces, collections }: Grant): boolean {
   return role === 'admin' && collections === undefined && namespaces.includes(allNamespaces);
+}
+
+/** Whether a user's credentials are accepted. One whose roles follow groups must be in one of them. */
+export function mayLogIn({ sql, sso, password, grants }: UserRecord): boolean {
+  if (sql?.canLogIn === false) return false;
+  const followsGroups = sso !== undefined && password === undefined;
+  return !followsGroups || grants.length + (sql?.memberOf.length ?? 0) > 0;
 }
 
 /** The attributes of a user that SQL has not changed. */

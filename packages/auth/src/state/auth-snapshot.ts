@@ -15,6 +15,8 @@ import {
   type SqlRoles,
 } from '@themisdb/database';
 import {
+  type CounterRecord,
+  mayLogIn,
   type RevocationRecord,
   type RoleRecord,
   type SigningKey,
@@ -23,7 +25,7 @@ import {
   type UserRecord,
 } from './auth-records.ts';
 import { routerAllows } from './router-limits.ts';
-import { passwordIdOf } from './token.ts';
+import { hashToken, passwordIdOf } from './token.ts';
 
 interface KnownUser {
   readonly record: UserRecord;
@@ -103,6 +105,7 @@ export class AuthSnapshot {
   /** Undefined until the first token is signed. */
   readonly signingKey: SigningKey | undefined;
   readonly #secret: string | undefined;
+  readonly #counter: CounterRecord | undefined;
   readonly #catalog: (() => Catalog) | undefined;
 
   constructor(
@@ -113,7 +116,7 @@ export class AuthSnapshot {
       revocations,
       roles = [],
       secret,
-      oidMin,
+      counter,
       signingKey,
       catalog,
     }: {
@@ -122,14 +125,15 @@ export class AuthSnapshot {
       readonly revocations: readonly RevocationRecord[];
       readonly roles?: readonly RoleRecord[];
       readonly secret?: string | undefined;
-      readonly oidMin?: number | undefined;
+      readonly counter?: CounterRecord | undefined;
       readonly signingKey?: SigningKey | undefined;
       /** Returns the current catalog, in which grants find their tables. */
       readonly catalog?: () => Catalog;
     } = { users: [], tokens: [], revocations: [] },
   ) {
     this.isOpen = !isSecured && users.every(({ leavesOpen }) => leavesOpen);
-    this.nextUserOid = nextRoleOid(users, oidMin);
+    this.nextUserOid = nextRoleOid(users, counter?.nextUserOid);
+    this.#counter = counter;
     this.#secret = secret;
     this.#catalog = catalog;
     this.signingKey = signingKey;
@@ -188,6 +192,12 @@ export class AuthSnapshot {
     return this.#users.get(name)?.record;
   }
 
+  /** The time at which the user of a subject of single sign-on was last removed. */
+  removalMsOf(subject: string): number | undefined {
+    const hash = hashToken(subject);
+    return this.#counter?.removedSubjects?.findLast(([each]) => each === hash)?.[1];
+  }
+
   token(id: string): TokenRecord | undefined {
     return this.#tokens.get(id)?.record;
   }
@@ -230,7 +240,7 @@ export class AuthSnapshot {
       );
     }
     // A principal without a credential stands for the privileges of a role.
-    if (user.record.sql?.canLogIn === false)
+    if (!mayLogIn(user.record))
       return (principal.passwordId ?? principal.token ?? principal.certificate) === undefined;
     if (principal.passwordId !== undefined) return principal.passwordId === user.passwordId;
     if (principal.token === undefined) return true;

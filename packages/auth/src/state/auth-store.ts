@@ -18,6 +18,7 @@ import {
 } from '@themisdb/storage';
 import {
   type AuthRecord,
+  type CounterRecord,
   isFullAdmin,
   mayRevoke,
   type RevocationRecord,
@@ -28,9 +29,11 @@ import {
 } from './auth-records.ts';
 import { AuthSnapshot } from './auth-snapshot.ts';
 import { homeKey, homeTokensEnd } from './home-key.ts';
+import { hashToken } from './token.ts';
 
 const collectionName = 'access';
 const keyCollectionName = 'signing_key';
+const removedSubjectsMax = 1000;
 
 interface KnownRecord {
   readonly version: Timestamp;
@@ -166,7 +169,7 @@ export class AuthStore {
       tokens: records.filter(isToken),
       roles: records.filter(isRole),
       secret: records.find((one) => one.type === 'secret')?.secret,
-      oidMin: records.find((one) => one.type === 'counter')?.nextUserOid,
+      counter: records.find(isCounter),
       revocations: records.filter(isRevocation),
     });
   }
@@ -225,12 +228,21 @@ export class AuthStore {
           await transaction.writer(collection).remove(homeKey(keyOf(record)));
       },
     });
-    if (records.some((each) => isUser(each) && !after.has(keyOf(each))))
-      await put({ type: 'counter', nextUserOid: this.#snapshotOf(records).nextUserOid });
+    const removed = records.filter(isUser).filter((each) => !after.has(keyOf(each)));
+    if (removed.length > 0) await put(this.#counterAfter(removed, records));
     const staysOpen = [...records, ...after.values()].every(needsNoAdmin);
     if (!this.#isSecured && !staysOpen) mustHaveAdmin([...after.values()]);
     await transaction.writer(collection).put(objectFrom({ _key: this.#versionKey }));
     return result;
+  }
+
+  #counterAfter(removed: readonly UserRecord[], records: readonly AuthRecord[]): CounterRecord {
+    const nowMs = this.#open.env.clock.nowMs();
+    const removedSubjects = [
+      ...(records.find(isCounter)?.removedSubjects ?? []),
+      ...removed.flatMap(({ sso }) => (sso ? [[hashToken(sso.subject), nowMs] as const] : [])),
+    ].slice(-removedSubjectsMax);
+    return { type: 'counter', nextUserOid: this.#snapshotOf(records).nextUserOid, removedSubjects };
   }
 
   async #stored(transaction: Transaction): Promise<AuthRecord[]> {
@@ -267,6 +279,10 @@ function needsNoAdmin(record: AuthRecord): boolean {
 
 function isUser(record: AuthRecord): record is UserRecord {
   return record.type === 'user';
+}
+
+function isCounter(record: AuthRecord): record is CounterRecord {
+  return record.type === 'counter';
 }
 
 function isRole(record: AuthRecord): record is RoleRecord {

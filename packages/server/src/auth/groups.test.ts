@@ -3,6 +3,7 @@ import { startTestIssuer } from '@themisdb/testing/oidc-issuer';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { makeConfig } from '../config/config.ts';
 import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
+import { TestCluster } from '../testing/test-cluster.ts';
 import { startTestServer } from '../testing/test-server.ts';
 
 const { issuer, tokenWith, close } = await startTestIssuer();
@@ -92,6 +93,53 @@ test('a token that changes nothing still outdates the earlier ones', async () =>
   expect(await status({ iat: iat + 1, groups: ['staff', 'dba'] }, insert)).toBe(403);
   expect(await status({ sub: 'ben', iat: iat + 1, groups: [] })).toBe(401);
   expect(await status({ sub: 'ben', iat, groups: ['dba'] })).toBe(401);
+});
+
+test('a token is outdated by a newer one that only another node has seen', async () => {
+  const flags = { ...oidc, 'oidc.groups': 'staff=viewer@default,dba=admin@*' };
+  const cluster = await TestCluster.start(2, { ...flags, 'limits.passwordCost': 10 });
+  onTestFinished(() => cluster.stop());
+  const grants = [{ role: 'admin', namespaces: ['*'] }];
+  const leader = await cluster.leader();
+  await leader.send('POST', '/api/admin/users', { json: { name: 'root', password, grants } });
+  const iat = Math.floor(Date.now() / 1000) - 100;
+  const status = async (node: number, claims: object): Promise<number> => {
+    const headers = { authorization: `Bearer ${await tokenWith(claims)}` };
+    return (await cluster.nodes[node]!.send('GET', '/api/admin/audit', { headers })).status;
+  };
+  expect(await status(0, { iat, groups: ['staff'] })).toBe(403);
+  expect(await status(0, { iat: iat + 2, groups: ['staff'] })).toBe(403);
+  expect(await status(1, { iat: iat + 1, groups: ['staff', 'dba'] })).toBe(403);
+  expect(await status(1, { iat: iat + 3, groups: ['dba'] })).toBe(200);
+}, 120_000);
+
+test('a user who has left all groups, or was removed, has no way back in', async () => {
+  const { server, status, admin } = await start();
+  const iat = Math.floor(Date.now() / 1000) - 100;
+  const member = { iat, groups: ['staff'] };
+  const client = await connectSql(server.running.port, {
+    user: 'token',
+    password: await tokenWith(member),
+  });
+  onTestFinished(() => client.end());
+  await admin.query('GRANT SELECT ON t TO anna');
+  const { key } = (
+    await server.send('POST', '/api/admin/api-keys', { json: { user: 'anna' }, headers: root })
+  ).json;
+  const read = { json: { query: 'TABLE t' }, headers: { authorization: `Bearer ${key}` } };
+  expect((await server.send('POST', '/query/sql', read)).status).toBe(200);
+  expect(await status({ iat: iat + 1, groups: [] })).toBe(401);
+  expect((await server.send('POST', '/query/sql', read)).status).toBe(403);
+  await expect(client.query('TABLE t')).rejects.toThrow(
+    /denied|credential|terminat|not queryable/i,
+  );
+
+  const ben = { ...member, sub: 'ben' };
+  expect(await status(ben)).toBe(200);
+  await server.send('DELETE', '/api/admin/users/ben', { headers: root });
+  await admin.query('REVOKE ALL ON t FROM anna; DROP ROLE anna');
+  expect([await status(ben), await status({ ...member, iat: iat + 2 })]).toEqual([401, 401]);
+  expect(await status({ ...ben, iat: Math.floor(Date.now() / 1000) + 2 })).toBe(200);
 });
 
 test('groups neither change nor impersonate another user', async () => {

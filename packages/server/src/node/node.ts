@@ -58,7 +58,7 @@ import { nodeLimits } from '../env/node-profile.ts';
 import { ThreadedSqlParser } from '../env/sql-parser.ts';
 import { makeTlsNetwork } from '../env/tls-network.ts';
 import { forwardedRequestHandler } from '../http/forwarding/forwarded-transport.ts';
-import { reportForPeer, updateUsersOnOtherNodes } from '../requests/node-reports.ts';
+import { fromAllNodes, reportForPeer, updateUsersOnOtherNodes } from '../requests/node-reports.ts';
 import { openApiOf } from '../http/routes/admin/openapi.ts';
 import { ownStatus } from '../http/routes/admin/topology.ts';
 import { routes } from '../http/routes/index.ts';
@@ -921,6 +921,8 @@ function makeServices(
           ...config.oidc,
           isSafeUrl,
           recordChange: (details) => audit.record('ACCESS_CHANGED', details),
+          askOthers: async (user) =>
+            (await fromAllNodes(services, 'newestToken', () => ({ user }))).found.flat(),
         }
       : undefined,
     onLogin: ({ succeeded, ...facts }) => audit.count(succeeded ? 'LOGIN' : 'LOGIN_FAILED', facts),

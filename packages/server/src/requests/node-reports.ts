@@ -13,7 +13,7 @@ import {
 } from '@themisdb/protocol';
 import { z } from 'zod';
 import { lockRows, type SessionSignal, type DatabaseCounters } from '@themisdb/sql-session';
-import { auditEvents } from '@themisdb/auth';
+import { auditEvents, type TokenGroups } from '@themisdb/auth';
 import { redactedSettings } from '../config/redact.ts';
 import type { PurgeOrder } from '../contract/node-data.ts';
 import {
@@ -71,6 +71,7 @@ const request = z.object({
     'namespaceConnections',
     'namespaceDemand',
     'namespaceUsage',
+    'newestToken',
   ]),
   purge: z
     .union([
@@ -88,6 +89,7 @@ const request = z.object({
     ])
     .optional(),
   query: z.string().optional(),
+  user: z.string().optional(),
   snapshot: z.object({ name: z.string(), borrower: z.int() }).optional(),
   period: z.object({ lastMs: z.int(), stepMs: z.int() }).default({ lastMs: 0, stepMs: sampleMs }),
   session: z.object({ id: z.string(), signal: z.enum(['cancel', 'terminate']) }).optional(),
@@ -115,6 +117,7 @@ interface ReportArguments {
   readonly version: number;
   /** The id of the query that the process is to stop. */
   readonly query?: string | undefined;
+  readonly user?: string | undefined;
   /** A snapshot that a session of the process may have exported, and the process that wants to read it. */
   readonly snapshot?: { readonly name: string; readonly borrower: number } | undefined;
   readonly purge?: PurgeOrder | undefined;
@@ -176,6 +179,8 @@ interface Reports {
   readonly namespaceConnections: number;
   readonly namespaceDemand: Demand;
   readonly namespaceUsage: readonly UsageReport[];
+  /** Empty if the process has seen no token of the user. */
+  readonly newestToken: readonly TokenGroups[];
 }
 
 const hourMs = 3_600_000;
@@ -273,6 +278,8 @@ const reports: {
     connectionsTo(namespace, sqlConnections),
   namespaceDemand: ({ tenants }) => tenants.rates.report(),
   namespaceUsage: ({ tenants }) => tenants.usage.report(),
+  newestToken: ({ authenticator }, { user }) =>
+    [authenticator.groups?.newestToken(user!) ?? []].flat(),
   counters: ({ sql }) => sql.counters.report(),
   locks: ({ sql }, { namespace }) => lockRows(sql.sessions, namespace),
   signalSession({ sql }, { session: asked }) {
@@ -357,6 +364,7 @@ const ofEachProcess: ReadonlySet<keyof Reports> = new Set([
   'namespaceConnections',
   'namespaceUsage',
   'afterErasure',
+  'newestToken',
 ] as const);
 
 /** Asks all nodes, including this one, for a report. Nodes that are down, fail or take too long are listed. */

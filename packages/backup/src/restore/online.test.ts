@@ -1,6 +1,7 @@
 import { hasAuditOption, limitsOf } from '@themisdb/catalog';
 import { KeyManager } from '@themisdb/database';
 import { testRootKeys, withDatabase, type TestDatabase } from '@themisdb/database/testing';
+import type { RestoreRequest } from '@themisdb/protocol';
 import { tokensEnd } from '@themisdb/sharding';
 import { expect, test } from 'vitest';
 import { restoreBackup, restoreIntoRunning, takeBackup, type Part } from '../testing/backups.ts';
@@ -410,4 +411,39 @@ test('a namespace is replaced in one commit, or not at all', () =>
     expect(await sumOf(copy, 'docs')).toBe(6);
     expect(limitsOf(copy.open.store.catalog(), 'default')).toEqual({ requestsPerSecond: 7 });
     await copy.open.close();
+  }));
+
+test('an empty state replaces a namespace too', () =>
+  withDatabase({}, async (live) => {
+    await new TestSql(live.open).rows('ALTER DATABASE postgres request_limit 7');
+    const parts = await takeBackup(live);
+    await fill(live, 'later', 1);
+    await restoreIntoRunning(live, parts, { namespace: 'default', replace: true });
+    const catalog = live.open.store.catalog();
+    expect(catalog.find('default', 'later')).toBeUndefined();
+    expect(limitsOf(catalog, 'default')).toEqual({ requestsPerSecond: 7 });
+  }));
+
+test('a table that is audited now is audited in every restore of an earlier backup', () =>
+  withDatabase({}, async (live) => {
+    const sql = new TestSql(live.open);
+    await sql.rows('CREATE TABLE a (id int)', 'CREATE TABLE b (id int)', 'CREATE TABLE c (id int)');
+    const parts = await takeBackup(live);
+    await sql.rows(
+      'ALTER TABLE a SET (audit)',
+      'ALTER TABLE b SET (audit)',
+      'ALTER TABLE b RENAME TO d',
+    );
+    const auditedAfter = async (request: RestoreRequest): Promise<string[]> => {
+      await restoreIntoRunning(live, parts, { namespace: 'default', ...request });
+      const namespace = request.collection === undefined ? request.as : undefined;
+      const tables = live.open.store.catalog().collections(namespace ?? 'default');
+      return tables
+        .filter(hasAuditOption)
+        .map(({ name }) => name)
+        .toSorted();
+    };
+    expect(await auditedAfter({ as: 'copy' })).toEqual(['a', 'b']);
+    expect(await auditedAfter({ collection: 'a', as: 'old' })).toEqual(['a', 'd', 'old']);
+    expect(await auditedAfter({ replace: true })).toEqual(['a', 'b']);
   }));

@@ -2,17 +2,23 @@
 
 import {
   databaseEntryName,
+  entryWithOid,
   hasAuditOption,
+  isAudited,
   isDeepEqual,
+  sqlKindOf,
   type Catalog,
   type CollectionSpec,
 } from '@themisdb/catalog';
-import { hasCode } from '@themisdb/base';
+import { assert, hasCode } from '@themisdb/base';
+import { systemNamespace } from '@themisdb/protocol';
 import type { Store, TransactionSchema } from '@themisdb/storage';
+import type { Selected } from './selection.ts';
 import type { Timeline } from './timeline.ts';
 
 /** Drops all collections of a namespace, within the transaction that reveals their successors. The database keeps its properties. */
 export async function dropContents(schema: TransactionSchema, namespace: string): Promise<void> {
+  assert(namespace !== systemNamespace, 'a restore replaces no users');
   const present = schema
     .catalog()
     .collections(namespace)
@@ -24,14 +30,21 @@ export async function dropContents(schema: TransactionSchema, namespace: string)
   for (const { id } of present) await schema.dropCollection(schema.catalog().byId(id)!);
 }
 
-/** A table that is audited now stays so, even if the backup is older than that decision. */
-export function withPresentAudit(
-  spec: CollectionSpec,
-  namespace: string,
-  catalog: Catalog,
-): CollectionSpec {
-  const present = catalog.find(namespace, spec.name);
-  if (present === undefined || !hasAuditOption(present) || hasAuditOption(spec)) return spec;
+/** If a table is audited now, so are its restored state and its copies, even if the backup is older than that decision. */
+export function withPresentAudit({ spec, history }: Selected, catalog: Catalog): CollectionSpec {
+  const { namespace, spec: original } = history.last;
+  const isAuditedNow = [
+    catalog.find(namespace, original.name),
+    // The table may have been renamed.
+    entryWithOid(catalog, namespace, original.oid ?? 0),
+  ].some(
+    (present) =>
+      present !== undefined &&
+      sqlKindOf(present) === sqlKindOf(spec) &&
+      // A partition that is restored with its parent follows that.
+      (spec.sql?.partitionOf === undefined ? isAudited(present, catalog) : hasAuditOption(present)),
+  );
+  if (!isAuditedNow || hasAuditOption(spec)) return spec;
   const { tuning } = spec.sql ?? {};
   const others = tuning?.options?.filter((option) => !option.startsWith('audit=')) ?? [];
   return { ...spec, sql: { ...spec.sql, tuning: { ...tuning, options: [...others, 'audit=on'] } } };

@@ -149,7 +149,8 @@ class Restore {
     for (const { id, namespace, spec } of online === undefined ? [] : all)
       if (namespace === systemNamespace && spec.name === 'access') this.#sinks.set(id, users);
     await this.#placeNamespaces();
-    let ids = selected.length === 0 ? [] : await this.#publishedIds();
+    const isIdle = selected.length === 0 && this.#replaced === undefined;
+    let ids = isIdle ? [] : await this.#publishedIds();
     if (ids === undefined)
       ids = await this.#createCollections(selected, await this.#findErased(selected));
     else await this.#readParts();
@@ -236,6 +237,7 @@ class Restore {
       const targets = await statement(async (schema) => {
         const staged = selected.map((each) => this.#staged(each));
         if (replaced !== undefined) await dropContents(schema, replaced);
+        if (staged.length === 0) return [];
         const isWhole = this.#options.request?.collection === undefined;
         return await schema.stageCollections(
           isWhole
@@ -281,7 +283,7 @@ class Restore {
 
   #staged(selected: Selected): StagedCollection {
     const { namespace, layout } = selected;
-    const spec = withPresentAudit(selected.spec, namespace, this.#database.store.catalog());
+    const spec = withPresentAudit(selected, this.#database.store.catalog());
     // Data keys and ciphertexts are bound to the name of their collection, so a copy gets new ones.
     const encryption = this.#getsNewKeys(selected)
       ? {

@@ -4,7 +4,7 @@ import { ClusterFolder } from '../secure/cluster-folder.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 
-interface Revocations {
+export interface Revocations {
   readonly revocations: readonly { readonly serial_number: string; readonly revoked: string }[];
 }
 

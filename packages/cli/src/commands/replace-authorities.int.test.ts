@@ -91,6 +91,9 @@ test.skipIf(process.platform === 'win32')(
     writeFileSync(join(shop, 'cluster-notes'), notes);
     // This node is no member.
     await run(['secure', '--in', shop, '--add', '127.0.0.1:9003'], 'old', variables);
+    await run(['secure', '--in', shop, '--operator', 'olga'], 'old', variables);
+    const asAdmin = { ...variables, THEMIS_CERTS: join(shop, 'admin') };
+    expect((await run(['revoke', join(shop, 'olga')], '', asAdmin)).code).toBe(0);
     rmSync(join(shop, 'ca'), { recursive: true });
     expect((await round(2, copy)).err).toContain('run round 1 first');
     const first = await round(1, `[ $NODE = 2 ] || (${copy})`);
@@ -110,6 +113,8 @@ test.skipIf(process.platform === 'win32')(
     await finish(2, passphrase);
     expect(readFileSync(join(shop, 'reports/client.crt'), 'utf8')).not.toBe(before);
     expect(await isAccepted(join(root, 'admin'))).toBe(true);
+    expect(await isAccepted(join(shop, 'olga'))).toBe(false);
+    await finish(2);
     await finish(3);
     expect([shop, root].map((each) => existsSync(join(each, 'node3')))).toEqual([true, false]);
     expect([await isAccepted(join(root, 'admin')), await isAccepted(join(shop, 'admin'))]).toEqual([

@@ -14,6 +14,7 @@ import { AuthorityReplacement, type Round } from '../secure/authority-replacemen
 import { commandSigner } from '../secure/signer.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
 import { whole } from '../whole-number.ts';
+import type { Revocations } from './crl.ts';
 import type { Setup } from './index.ts';
 
 interface Flags {
@@ -76,12 +77,7 @@ Example:
           message: `${path} has no new authorities; run round 1 first`,
         });
       if (round > 1) await mustHaveFinished(replacement, (round - 1) as Round, terminal);
-      if (round === 2 && replacement.needsCertificates) {
-        const passphrase = await ask(terminal, 'Passphrase of the new authorities: ', {
-          isSecret: true,
-        });
-        replacement.reissue(passphrase.trim());
-      }
+      if (round === 2) await reissue(replacement, terminal);
       replacement.writeTrust(round);
       if (copy !== undefined) await copyToNodes(replacement, copy, terminal);
       let states = await statesOf(replacement, round, terminal);
@@ -111,6 +107,19 @@ const nextSteps: Readonly<Record<Round, string>> = {
 /** The folder does not tell a repeated third round from one that nothing has preceded. */
 const withoutReplacement =
   'All nodes trust only the authorities that the folder has now. To replace those, begin with round 1.\n';
+
+async function reissue(replacement: AuthorityReplacement, terminal: Terminal): Promise<void> {
+  const any = connect({}, asOperator(replacement, terminal));
+  const { revocations } = await any
+    .request<Revocations>('GET', '/api/admin/revocations')
+    .finally(() => void any.close());
+  const revoked = replacement.holdersOf(revocations.map(({ serial_number }) => serial_number));
+  for (const holder of revoked)
+    terminal.stdout.write(`  ${holder}   was revoked, and gets no new certificate\n`);
+  if (!replacement.needsCertificates(revoked)) return;
+  const passphrase = await ask(terminal, 'Passphrase of the new authorities: ', { isSecret: true });
+  replacement.reissue(passphrase.trim(), revoked);
+}
 
 async function mustHaveFinished(
   replacement: AuthorityReplacement,

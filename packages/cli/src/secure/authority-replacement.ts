@@ -2,7 +2,7 @@
  * Replaces the certificate authorities of a running cluster, in three rounds. Each must reach all nodes before the next begins.
  *
  * 1. New authorities are made in `ca-next`. Nodes and clients trust them beside the old ones.
- * 2. All nodes and people get certificates from the new authorities.
+ * 2. All nodes and people get certificates from the new authorities, unless theirs were revoked.
  * 3. Nodes and clients stop trusting the old ones, and `ca-next` becomes `ca`.
  *
  * Any round can be repeated, also after an interruption. None needs the old keys, which may be lost.
@@ -65,21 +65,37 @@ export class AuthorityReplacement {
     renameSync(draft!, folder!);
   }
 
-  /** Whether somebody's folder still has a certificate of the old authorities. */
-  get needsCertificates(): boolean {
-    const { operators, users } = this.#notes;
-    return [
-      ...this.nodes.map(({ node }) => `node${node}/node.crt`),
-      ...[...operators, ...users].map((name) => `${name}/client.crt`),
-    ].some((file) => {
-      const [own] = this.#read(file);
-      return own === undefined || !this.#wanted().some((authority) => isIssuedBy(own, authority));
-    });
+  /** Returns the folders whose certificates have one of these serial numbers. */
+  holdersOf(serials: readonly string[]): string[] {
+    const numbers = new Set(serials.map((serial) => BigInt(`0x${serial}`)));
+    return this.#certificates().flatMap(([holder, own]) =>
+      own !== undefined && numbers.has(BigInt(`0x${own.serialNumber}`)) ? holder : [],
+    );
   }
 
-  reissue(passphrase: string): void {
+  /** Whether a folder other than these still has a certificate of the old authorities. */
+  needsCertificates(except: readonly string[]): boolean {
+    return this.#certificates().some(
+      ([holder, own]) =>
+        !except.includes(holder) &&
+        (own === undefined || !this.#wanted().some((authority) => isIssuedBy(own, authority))),
+    );
+  }
+
+  #certificates(): (readonly [holder: string, own: X509Certificate | undefined])[] {
+    const { operators, users } = this.#notes;
+    const ownIn = (holder: string, file: string) =>
+      [holder, this.#read(`${holder}/${file}`)[0]] as const;
+    return [
+      ...this.nodes.map(({ node }) => ownIn(`node${node}`, 'node.crt')),
+      ...[...operators, ...users].map((name) => ownIn(name, 'client.crt')),
+    ];
+  }
+
+  reissue(passphrase: string, except: readonly string[]): void {
     ClusterFolder.open(this.path, passphrase, this.#passphrases, nextAuthorities).renew({
       keepsTrust: true,
+      except,
     });
   }
 

@@ -184,11 +184,17 @@ export class ClusterFolder {
   /**
    * Reissues all node and client certificates. Configuration files are not changed.
    * @param keepsTrust Whether the certificates of the authorities stay as they are in each folder.
+   * @param except The folders that keep their certificates, such as `olga` or `node4`.
    */
   renew({
     keepsTrust = false,
     encryptsKeys = false,
-  }: { readonly keepsTrust?: boolean; readonly encryptsKeys?: boolean } = {}): void {
+    except = [],
+  }: {
+    readonly keepsTrust?: boolean;
+    readonly encryptsKeys?: boolean;
+    readonly except?: readonly string[];
+  } = {}): void {
     if (encryptsKeys) this.#notes = { ...this.#notes, encryptsKeys };
     this.#mustHavePassphrases(this.#notes.operators);
     if (encryptsKeys) this.#note({});
@@ -198,11 +204,12 @@ export class ClusterFolder {
           ([name]) => !keepsTrust || /^(node\.|client\.|url$)/.test(name),
         ),
       );
-    for (const [n] of this.nodes.entries()) {
-      writeFiles(join(this.path, `node${n + 1}`), select(this.#nodeFiles(n + 1)));
-    }
-    for (const name of this.#notes.operators) this.#writePerson('operator', name, select);
-    for (const name of this.#notes.users) this.#writePerson('user', name, select);
+    for (const [n] of this.nodes.entries())
+      if (!except.includes(`node${n + 1}`))
+        writeFiles(join(this.path, `node${n + 1}`), select(this.#nodeFiles(n + 1)));
+    for (const kind of ['operator', 'user'] as const)
+      for (const name of this.#notes[`${kind}s`])
+        if (!except.includes(name)) this.#writePerson(kind, name, select);
   }
 
   /** Fails before anything has been written. */

@@ -64,7 +64,7 @@ const authority = (principal: Principal, authorizer: Authorizer): Authority => (
   ),
   runPolicy: () => expect.unreachable(),
   database: {
-    diskLimits: { mustHaveRoom() {}, mustFitLoad() {} },
+    diskLimits: { mustHaveRoom() {}, growthOf: () => undefined },
     store: { statistics: {} as never },
   },
 });

@@ -31,7 +31,7 @@ import type {
 import { AuditedReader, type ReadAudit, type ReadTrail } from './audited-reader.ts';
 import { AuthorizedWriter } from './authorized-writer.ts';
 import type { DiskLimits } from './disk-limits.ts';
-import { withoutHiddenNames, withoutHiddenValues } from './hidden-names.ts';
+import { withoutAuditedRow, withoutHiddenNames, withoutHiddenValues } from './hidden-names.ts';
 import { denial, isOfOtherSession } from './permission.ts';
 import { actingAs, loginOf, type Owner, type Principal, withResolved } from './principal.ts';
 import { type Privileges, anyWrite, privilege, writePrivileges } from './privileges.ts';
@@ -49,7 +49,7 @@ export interface Authority {
   readonly runPolicy: PolicyRunner;
   readonly database: {
     readonly store: Pick<Store, 'statistics'>;
-    readonly diskLimits: Pick<DiskLimits, 'mustHaveRoom' | 'mustFitLoad'>;
+    readonly diskLimits: Pick<DiskLimits, 'mustHaveRoom' | 'growthOf'>;
     readonly readAudit?: ReadAudit | undefined;
   };
 }
@@ -178,7 +178,15 @@ export class AuthorizedTransaction
   }
 
   redact(error: unknown): unknown {
-    return withoutHiddenValues(error, this.#visibleAtStart, this.namespace);
+    return withoutHiddenValues(
+      this.#withoutAuditedRow(error),
+      this.#visibleAtStart,
+      this.namespace,
+    );
+  }
+
+  #withoutAuditedRow(error: unknown): unknown {
+    return withoutAuditedRow(error, this.#privilegesAtStart.catalog, this.namespace);
   }
 
   /**
@@ -323,7 +331,8 @@ export class AuthorizedTransaction
     return visibleCatalog(this.#privilegesAtStart.catalog, this, this.#privilegesAtStart);
   }
 
-  readonly #redactWrite = (error: unknown, written: CollectionInfo): unknown => {
+  readonly #redactWrite = (thrown: unknown, written: CollectionInfo): unknown => {
+    const error = this.#withoutAuditedRow(thrown);
     const catalog = this.#visibleAtStart;
     return catalog.isPartial === true ? withoutHiddenNames(error, written, catalog) : error;
   };
@@ -357,7 +366,7 @@ export class AuthorizedTransaction
     return new AuthorizedWriter(table, this.inner.writer(entryOf(table)), {
       check: (privileges, given) => this.#check(table, privileges, given),
       mustHaveRoom: () => this.#authority.database.diskLimits.mustHaveRoom(this),
-      mustFitLoad: (bytes) => this.#authority.database.diskLimits.mustFitLoad(this, bytes),
+      growth: this.#authority.database.diskLimits.growthOf(this, this.inner),
       trail: () => this.#trailOf(table),
       mayLock: () => this.mayLock(entryOf(table)),
       redact: (error) => this.#redactWrite(error, table),

@@ -5,6 +5,7 @@ import {
   andThen,
   hasCode,
   noItems,
+  orElse,
 } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
@@ -29,6 +30,7 @@ import type {
   WriteOptions,
 } from '@themisdb/storage';
 import type { ReadTrail } from './audited-reader.ts';
+import { bytesOfRow, scalarBytes, type Growth } from './disk-limits.ts';
 import { anyWrite, privilege } from './privileges.ts';
 import type { RowFilter } from './row-filter.ts';
 
@@ -42,7 +44,8 @@ export interface TableGuard {
   check(privileges: string, given: readonly ValueObject[] | undefined): RowFilter | undefined;
   /** Precedes each write other than a removal. See `DiskLimits`. */
   mustHaveRoom(): void;
-  mustFitLoad(bytes: number): void;
+  /** Undefined unless the namespace has a `disk_limit`. */
+  readonly growth: Growth | undefined;
   /** Undefined unless the table is audited. */
   trail(): ReadTrail | undefined;
   /** See `AccessGuard.mayLock`. */
@@ -81,8 +84,10 @@ export class AuthorizedWriter implements TableWriter {
   }
 
   insert(document: ValueObject, options?: InsertOptions): Awaitable<WriteResult> {
-    return this.#redacted(() =>
-      (this.#checkGrowth(privilege.insert, [document]) ?? this.#inner).insert(document, options),
+    return this.#counted(
+      this.#redacted(() =>
+        (this.#checkGrowth(privilege.insert, [document]) ?? this.#inner).insert(document, options),
+      ),
     );
   }
 
@@ -111,7 +116,7 @@ export class AuthorizedWriter implements TableWriter {
       writer.beginLoad({
         ...options,
         mayLock: this.#guard.mayLock(),
-        checkSize: (bytes) => this.#guard.mustFitLoad(bytes),
+        checkSize: this.#guard.growth?.loadCheck(),
       }),
     );
   }
@@ -125,7 +130,12 @@ export class AuthorizedWriter implements TableWriter {
     // A policy has to see each row.
     if (filter !== undefined) return undefined;
     const changer = await this.#redacted(() => this.#inner.tryBeginChange(options));
-    return changer && this.#redactingFinish(changer);
+    if (changer === undefined) return undefined;
+    if (assigned !== undefined && this.#guard.growth !== undefined) {
+      changer.add = this.#countingPatches(changer.add.bind(changer));
+      changer.addByKey = this.#countingPatches(changer.addByKey.bind(changer));
+    }
+    return this.#redactingFinish(changer);
   }
 
   async tryBeginUpsert(options: UpserterOptions): Promise<Upserter | undefined> {
@@ -133,7 +143,20 @@ export class AuthorizedWriter implements TableWriter {
     const filter = this.#checkLoad() ?? (assigned && this.#checkUpdate(assigned));
     if (filter !== undefined) return undefined;
     const upserter = await this.#redacted(() => this.#inner.tryBeginUpsert(options));
-    return upserter && this.#redactingFinish(upserter);
+    if (upserter === undefined) return undefined;
+    const { growth } = this.#guard;
+    if (growth !== undefined) {
+      const insertAbsent = upserter.insertAbsent.bind(upserter);
+      upserter.update = this.#countingPatches(upserter.update.bind(upserter));
+      upserter.insertAbsent = async (rows) => {
+        this.#guard.mustHaveRoom();
+        const conflicts = await insertAbsent(rows);
+        for (const [i, row] of rows.entries())
+          if (conflicts[i] === undefined) growth.add(bytesOfRow(row));
+        return conflicts;
+      };
+    }
+    return this.#redactingFinish(upserter);
   }
 
   makeRoom(): Promise<void> | undefined {
@@ -144,28 +167,28 @@ export class AuthorizedWriter implements TableWriter {
 
   put(document: ValueObject, options?: PutOptions): Awaitable<WriteResult> {
     const privileges = this.#revealing(privilege.insert + privilege.update);
-    return this.#ofOldRow(() =>
-      (this.#checkGrowth(privileges, undefined) ?? this.#inner).put(document, options),
-    );
+    const writer = this.#checkGrowth(privileges, undefined) ?? this.#inner;
+    return this.#ofOldRow(() => writer.put(document, options), document);
   }
 
   replace(uuid: Uuid, document: ValueObject, options?: WriteOptions): Awaitable<WriteResult> {
     const writer = this.#checkGrowth(this.#revealing(privilege.update), undefined) ?? this.#inner;
-    return this.#ofOldRow(() => writer.replace(uuid, document, options));
+    return this.#ofOldRow(() => writer.replace(uuid, document, options), uuid);
   }
 
   update(uuid: Uuid, patch: ValueObject, options?: WriteOptions): Awaitable<WriteResult> {
     const writer = this.#checkGrowth(this.#revealing(privilege.update), [patch]) ?? this.#inner;
-    return this.#ofOldRow(() => writer.update(uuid, patch, options));
+    return this.#ofOldRow(() => writer.update(uuid, patch, options), uuid);
   }
 
   remove(uuid: Uuid, options?: WriteOptions): Awaitable<WriteResult> {
     const writer = this.#check(this.#revealing(privilege.delete), undefined) ?? this.#inner;
-    return this.#ofOldRow(() => writer.remove(uuid, options));
+    return this.#ofOldRow(() => writer.remove(uuid, options), uuid);
   }
 
   putPoints(series: readonly SeriesWrite[]): Promise<SeriesWritten> {
     this.#checkGrowth(privilege.insert, undefined);
+    this.#guard.growth?.add(scalarBytes * series.reduce((sum, { times }) => sum + times.length, 0));
     const mergeError = this.#replacingDenial();
     if (mergeError === undefined) return this.#inner.putPoints(series);
     // A caller that asks for the replacements refuses them itself.
@@ -270,15 +293,55 @@ export class AuthorizedWriter implements TableWriter {
     return this.#table.access === undefined ? privileges : privileges + privilege.select;
   }
 
-  /** Runs a write that can return an existing row, which the audit log counts as a read. */
-  #ofOldRow(write: () => Awaitable<WriteResult>): Awaitable<WriteResult> {
+  /**
+   * Runs a write that can return an existing row, or quote it in an error, which the audit log counts as a read.
+   * @param target The row, or the document that names it.
+   */
+  #ofOldRow(
+    write: () => Awaitable<WriteResult>,
+    target: Uuid | ValueObject,
+  ): Awaitable<WriteResult> {
     const trail = this.#guard.trail();
-    const writing = this.#redacted(write);
-    if (trail === undefined) return writing;
+    if (trail === undefined) return this.#counted(this.#redacted(write));
+    const writing = orElse(
+      () => this.#counted(this.#redacted(write)),
+      (error) => {
+        if (hasCode(error, 'ENTITY_NOT_FOUND', 'INVALID_KEY', 'WRITE_CONFLICT')) throw error;
+        if (typeof target === 'string') trail.add(target);
+        else if (typeof target['_key'] === 'string') trail.add(this.uuidOf(target['_key']));
+        // The columns of the primary key name the row.
+        else if (this.#table.sql?.primaryKey !== undefined) trail.addAll();
+        throw error;
+      },
+    );
     return andThen(writing, (result) => {
       if (result.before !== undefined) trail.add(result.before.uuid);
       return result;
     });
+  }
+
+  #counted(writing: Awaitable<WriteResult>): Awaitable<WriteResult> {
+    return this.#guard.growth === undefined
+      ? writing
+      : andThen(writing, (result) => this.#count(result));
+  }
+
+  #count(result: WriteResult): WriteResult {
+    const { before, after } = result;
+    // A removal makes no room, because a savepoint can undo it.
+    this.#guard.growth?.add(Math.max(0, (after?.byteLength ?? 0) - (before?.byteLength ?? 0)));
+    return result;
+  }
+
+  /** A write of a set of rows does not tell their former sizes, so each patch counts as a whole. */
+  #countingPatches<Row, Patch extends ValueObject | undefined>(
+    write: (row: Row, patch: Patch) => Awaitable<void>,
+  ): (row: Row, patch?: Patch) => Awaitable<void> {
+    return (row, patch) => {
+      this.#guard.mustHaveRoom();
+      this.#guard.growth!.add(bytesOfRow(patch!));
+      return write(row, patch!);
+    };
   }
 
   #redacted<Result>(write: () => Result): Result {
@@ -293,11 +356,11 @@ export class AuthorizedWriter implements TableWriter {
     }
   }
 
-  async #eachRedacted<Row extends object | undefined>(
-    write: Promise<Row[]>,
-  ): Promise<(Row | RefusedRow)[]> {
+  async #eachRedacted(
+    write: Promise<(WriteResult | RefusedRow)[]>,
+  ): Promise<(WriteResult | RefusedRow)[]> {
     return (await this.#redacted(() => write)).map((row) =>
-      row !== undefined && 'error' in row ? { error: this.#guard.redact(row.error) } : row,
+      'error' in row ? { error: this.#guard.redact(row.error) } : this.#count(row),
     );
   }
 }

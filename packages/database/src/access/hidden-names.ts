@@ -1,5 +1,6 @@
 import { hasCode, isThemisError, type ThemisError } from '@themisdb/base';
 import {
+  isAudited,
   shownNameIn,
   shownNameOf,
   partitionTree,
@@ -60,6 +61,14 @@ export function withoutHiddenValues(
   const name = error.details['collection'];
   const table = typeof name === 'string' ? reader.whole.find(namespace, name) : undefined;
   return table === undefined || reader.readsAllOf(table) ? error : withoutValues(error);
+}
+
+/** The action of a foreign key changes rows without an entry in the audit log, so its errors must not quote them. */
+export function withoutAuditedRow(error: unknown, catalog: Catalog, namespace: string): unknown {
+  if (!hasCode(error, 'SCHEMA_VIOLATION')) return error;
+  const name = error.details['collection'];
+  const table = typeof name === 'string' ? catalog.find(namespace, name) : undefined;
+  return table !== undefined && isAudited(table, catalog) ? withoutValues(error) : error;
 }
 
 function withoutValues(error: ThemisError): ThemisError {

@@ -942,11 +942,12 @@ export class RowFilter implements TableReader, ReadPolicy {
   }
 
   /** A load writes its rows in small batches. */
-  beginLoad({ refusal, columns }: LoadOptions = {}): RowLoader {
+  beginLoad({ refusal, columns, checkSize }: LoadOptions = {}): RowLoader {
     if (columns !== undefined)
       throw unsupported('COPY FROM with row-level security', 'Use INSERT statements instead.');
     const pending: { readonly document: ValueObject; readonly line: number }[] = [];
     let pendingBytes = 0;
+    let writtenBytes = 0;
     const flush = async (): Promise<void> => {
       const rows = pending.splice(0);
       pendingBytes = 0;
@@ -954,6 +955,8 @@ export class RowFilter implements TableReader, ReadPolicy {
       for (const [i, result] of results.entries())
         if ('error' in result)
           throw (await refusal?.(result.error, rows[i]!.line, rows[i]!.document)) ?? result.error;
+        else writtenBytes += result.after?.byteLength ?? 0;
+      checkSize?.(writtenBytes);
     };
     const add = (document: ValueObject, line: number): Promise<void> | undefined => {
       pending.push({ document, line });

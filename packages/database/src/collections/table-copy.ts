@@ -46,7 +46,7 @@ export async function loadCopy(
     await runTransaction(store, { isolation: 'snapshot' }, async (transaction) => {
       const loader = transaction.writer(target).beginLoad({
         ...conversion.loadOptions,
-        checkSize: (bytes) => session.database.diskLimits.mustFitLoad(session.caller, bytes),
+        checkSize: session.database.diskLimits.growthOf(session.caller, transaction)?.loadCheck(),
       });
       try {
         for await (const rows of inSmallBatches(reader.scan({ ringRanges }), { addedBytes })) {

@@ -46,6 +46,7 @@ import { brokenInvariant, isBug } from '../requests/broken-invariant.ts';
 import type { RequestOrigin } from '../requests/pipeline.ts';
 import { problemOf } from '../requests/problem.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
+import { freesResources } from './frees-resources.ts';
 import { ReplicationCommands } from './replication.ts';
 import { flushBytes, type Wire } from './wire.ts';
 import type { Batch, PostgresHost, SqlServices } from './host.ts';
@@ -60,7 +61,6 @@ const credentialEnded = (): Error =>
   sqlError('28000', 'the credential of this connection was changed or revoked', {
     hint: 'Connect again with a current password or key.',
   });
-const endsBlock = /^\s{0,9}(commit|end|rollback|abort)( work| transaction)?[\s;]{0,9}$/i;
 const noTurn = (): void => undefined;
 /** The types of the messages that a client may send after its login. */
 export const knownTypes = 'QPBDECSHXFdcf';
@@ -352,7 +352,7 @@ export class Connection implements Batch<SqlServices> {
       throw error;
     }
     // A client over its rate limit must still be able to release its locks.
-    const isEnding = this.session.status !== 'I' && endsBlock.test(this.#source ?? '');
+    const isEnding = this.session.status !== 'I' && freesResources(this.#source ?? '');
     this.#host.admit?.(this, isCounted || isEnding);
   }
 

@@ -44,3 +44,20 @@ test('disk_limit counts all shards, and outlasts a change of leader', async () =
   await cluster.sleep(3000);
   expect(await insert(next)).toBeUndefined();
 });
+
+test('deleting small rows does not hide the large ones from disk_limit', async () => {
+  const cluster = await SimulatedCluster.start(3);
+  const node = await cluster.leader();
+  const usedAfter = async (query: string): Promise<number> => {
+    expect((await node.aql(query)).status).toBe(200);
+    await cluster.sleep(3000);
+    return (await node.send('GET', '/api/admin/usage')).json.namespaces[0].bytes;
+  };
+  await node.send('POST', '/collections', { json: { name: 'docs' } });
+  await sql(node, `ALTER DATABASE postgres disk_limit '1GB'`);
+  const large = await usedAfter(`FOR i IN 1..20 INSERT { a: REPEAT('x', 50000) } INTO docs`);
+  await usedAfter('FOR i IN 1..500 INSERT {} INTO docs');
+  expect(await usedAfter('FOR d IN docs FILTER d.a == null REMOVE d IN docs')).toBeGreaterThan(
+    large / 5,
+  );
+});

@@ -3,8 +3,8 @@
  * serves clients adds up the reports of all nodes. A shard without a report keeps its last size.
  */
 import { isThemisError, Serial } from '@themisdb/base';
-import { limitsOf, storesRows, type Catalog } from '@themisdb/catalog';
-import type { OpenDatabase } from '@themisdb/database';
+import { limitsOf, storesRows, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import { compressionMax, type OpenDatabase } from '@themisdb/database';
 import { totalBytes } from '@themisdb/protocol';
 import { sizeOfCollection } from '@themisdb/storage';
 import type { NodeData } from '../contract/node-data.ts';
@@ -26,6 +26,7 @@ const roundMs = 1000;
 /** A measurement stays valid for this many times its duration, which bounds the cost of many tables. */
 const restFactor = 20;
 const tombstoneBytesMax = 128;
+const sampledRows = 100;
 
 /** A tenant that has deleted rows must not have to wait for a compaction. They are taken to be of average size. */
 function deadBytesOf(now: Omit<TableSample, 'deadBytes'>, before: TableSample | undefined): number {
@@ -87,7 +88,7 @@ export class DiskMeter {
     for (const shard of this.#data.shardMap.shards)
       for (const [namespace, bytes] of this.#byShard.get(shard)?.bytes ?? [])
         used.set(namespace, (used.get(namespace) ?? 0) + bytes);
-    this.#database.diskLimits.usedBytes = used;
+    this.#database.diskLimits.update(used);
   }
 
   #namespacesIn(catalog: Catalog): readonly string[] {
@@ -99,6 +100,21 @@ export class DiskMeter {
           .filter((name) => limitsOf(catalog, name)?.diskBytesMax !== undefined),
       };
     return this.#limited.namespaces;
+  }
+
+  /** The deleted rows may have been the small ones, and the errors would add up. The rows that remain therefore set a bound. */
+  async #deadBytesOf(
+    table: CollectionInfo,
+    now: Omit<TableSample, 'deadBytes'>,
+    before: TableSample | undefined,
+  ): Promise<number> {
+    const estimate = deadBytesOf(now, before);
+    if (estimate === 0 || now.rows === 0 || now.rows >= before!.rows) return estimate;
+    let [rows, bytes] = [0, 0];
+    for await (const records of this.#database.store.statistics.sample(table, sampledRows))
+      for (const { byteLength } of records) [rows, bytes] = [rows + 1, bytes + byteLength];
+    const liveBytesMin = rows && Math.round((now.rows * bytes) / rows / compressionMax);
+    return Math.max(0, Math.min(estimate, now.storedBytes - liveBytesMin));
   }
 
   async #measure(): Promise<ShardUsage[]> {
@@ -115,7 +131,7 @@ export class DiskMeter {
           const key = `${shard} ${table.id}`;
           const storedBytes = totalBytes(size) - size.history_bytes;
           const now = { rows: size.rows, indexes: size.indexes.length, storedBytes };
-          const deadBytes = deadBytesOf(now, this.#samples.get(key));
+          const deadBytes = await this.#deadBytesOf(table, now, this.#samples.get(key));
           samples.set(key, { ...now, deadBytes });
           sum += storedBytes - deadBytes;
         }

@@ -109,7 +109,7 @@ test('request_limit holds in each protocol, and lets a transaction end', async (
   await root.query('ALTER DATABASE own request_limit 1');
   const often = { ...patiently, interval: 1 };
   await expect.poll(() => outcomeOf(owner.query('SELECT $1::int', [1])), often).toBe('53000');
-  expect(await outcomeOf(owner.query('ROLLBACK'))).toBe('ok');
+  expect(await outcomeOf(owner.query('ROLLBACK /* retry */'))).toBe('ok');
   for (const [route, body] of [
     ['POST /query/aql', { query: 'RETURN 1' }],
     ['POST /query/sql', { query: 'SELECT 1' }],
@@ -202,12 +202,40 @@ test('a tenant over its disk_limit can only read and delete', async () => {
   await expect.poll(() => outcomeOf(owner.query('INSERT INTO t VALUES (0)')), patiently).toBe('ok');
 }, 120_000);
 
-test('one load cannot go far beyond the disk_limit', async () => {
-  const { root, owner } = await start();
-  await root.query(`ALTER DATABASE own disk_limit '100kB'`);
+test('no transaction can go far beyond the disk_limit', async () => {
+  const { root, owner, as, connect } = await start();
+  await owner.query(`CREATE TABLE guarded (id int, note text); CREATE POLICY anyone ON guarded USING (true);
+    ALTER TABLE guarded ENABLE ROW LEVEL SECURITY; INSERT INTO t SELECT generate_series(-1000, -1)`);
+  await as('owner')('POST /collections', { name: 'points', model: 'timeseries' });
+  await root.query(`ALTER DATABASE own disk_limit '200kB'`);
   const rows = `SELECT i, md5(i::text) FROM generate_series(1, 1000000000) i`;
-  for (const statement of [`INSERT INTO t ${rows}`, `CREATE TABLE copy AS ${rows}`])
-    expect(await outcomeOf(owner.query(statement))).toBe('53100');
+  const wide = (first: number) =>
+    `INSERT INTO t SELECT i, repeat('x', 1000) FROM generate_series(${first}, ${first + 499}) i`;
+  for (const statement of [
+    `INSERT INTO t ${rows}`,
+    `CREATE TABLE copy AS ${rows}`,
+    `INSERT INTO t ${rows} ON CONFLICT DO NOTHING`,
+    `UPDATE t SET note = repeat('x', 10000)`,
+    `DO $$ BEGIN FOR i IN 1..1000000 LOOP INSERT INTO t VALUES (i, repeat('x', 1000)); END LOOP; END $$`,
+    `${wide(1)}; ${wide(1001)}; ${wide(2001)}`,
+  ])
+    expect([statement, await outcomeOf(owner.query(statement))]).toEqual([statement, '53100']);
+  const editor = await connect('editor');
+  expect(await outcomeOf(editor.query(`INSERT INTO guarded ${rows}`))).toBe('53100');
+  const query = 'FOR i IN 1..100000000 INSERT { time: i, value: i } INTO points';
+  expect((await as('owner')('POST /query/aql', { query })).json.error.details.limit).toBe(
+    'disk_limit',
+  );
+  // Open transactions share the allowance.
+  await editor.query(`BEGIN; ${wide(1)}`);
+  await owner.query('BEGIN');
+  const nested = `DO $$ BEGIN FOR i IN 1..500 LOOP INSERT INTO guarded VALUES (i, repeat('x', 1000)); END LOOP; END $$`;
+  expect(await outcomeOf(owner.query(nested))).toBe('53100');
+  await Promise.all([owner, editor].map((each) => each.query('ROLLBACK')));
+  // Writing a row again adds nothing.
+  await owner.query(
+    `DO $$ BEGIN FOR i IN 1..200 LOOP UPDATE t SET note = repeat('x', 10000) || i WHERE id = -1; END LOOP; END $$`,
+  );
   await owner.query(`INSERT INTO t ${rows} LIMIT 1000`);
 }, 120_000);
 

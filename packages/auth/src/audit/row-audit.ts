@@ -7,7 +7,16 @@
  * Keys can be personal data, and the log is never rewritten. It therefore has only their hashes under a key of the cluster.
  */
 import { hash } from 'node:crypto';
-import { isThemisError, Serial, TimeSlice, type Env, type TimerHandle } from '@themisdb/base';
+import {
+  isArray,
+  isThemisError,
+  orElse,
+  Serial,
+  TimeSlice,
+  type Env,
+  type TimerHandle,
+  type Value,
+} from '@themisdb/base';
 import {
   isAudited,
   parentOf,
@@ -23,7 +32,7 @@ import {
   type ReadAudit,
   type ReadTrail,
 } from '@themisdb/database';
-import { uuidNamespaceOf, uuidOfPlainKey, type Uuid } from '@themisdb/protocol';
+import { parseJson, uuidNamespaceOf, uuidOfPlainKey, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { keyOfPrimaryKey } from '@themisdb/storage';
 import type { AuthState } from '../state/auth-state.ts';
@@ -35,6 +44,7 @@ const rowsOfReadMax = 10_000;
 /** Bounds the memory of one reader and table. */
 const rowsOfGroupMax = 200_000;
 const rowsPerEntry = 1000;
+const keyColumnsMax = 32;
 
 interface Group {
   readonly facts: AuditDetails;
@@ -52,6 +62,19 @@ export interface RowAuditDeps {
 /** A uuid has a fixed length, so a hash with the key in front is a safe MAC. 96 bits remain. */
 const hashOfRow = (key: string, row: Uuid): string =>
   hash('sha256', key + row, 'base64url').slice(0, 16);
+
+/** Returns the `_key`s that a text may stand for. Any column of a primary key can be the shard key, now or earlier. */
+function keysFor(text: string): string[] {
+  const parsed = orElse(
+    () => parseJson(text),
+    () => null,
+  ) as Value;
+  const isComposite = isArray(parsed) && parsed.length > 1 && parsed.length <= keyColumnsMax;
+  const keys = (isComposite ? [[text], parsed] : [[text]]).flatMap((values) =>
+    [-1, ...values.keys()].flatMap((shardKeyAt) => keyOfPrimaryKey(values, shardKeyAt) ?? []),
+  );
+  return [...new Set([text, ...keys])];
+}
 
 /** A search for a table must find the reads of its partitions, whichever of them the reader has named. */
 function partitionFactsOf(table: CollectionInfo, catalog: Catalog): AuditDetails {
@@ -107,11 +130,11 @@ export class RowAudit implements ReadAudit {
 
   /**
    * Returns the hashes under which a row can appear. Its uuid depends on whether its table has a shard key.
-   * @param key Its `_key`, or a primary key of one column, which is its `_key` unless it is an unusual text.
+   * @param key Its `_key`, or its primary key. Several columns are a JSON array.
    */
   async hashesOf(namespace: string, key: string): Promise<string[]> {
     const uuidNamespace = uuidNamespaceOf(namespace);
-    const uuids = [...new Set([key, keyOfPrimaryKey([key], -1)!])].flatMap((each) => [
+    const uuids = keysFor(key).flatMap((each) => [
       uuidOfPlainKey(uuidNamespace, each),
       uuidOfKey({ uuidNamespace, shardKey: '' }, each),
     ]);

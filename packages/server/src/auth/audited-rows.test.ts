@@ -164,6 +164,58 @@ test('a row is found by a long primary key, and a removed point counts as read',
   expect(await readBy('editor', remove, ['{}'], 'pulse')).toEqual(['{}']);
 });
 
+test('a row that an error quotes, or that a cascade gives to a trigger, counts as read', async () => {
+  await sql(
+    'root',
+    `CREATE TABLE wards (id int PRIMARY KEY); INSERT INTO wards VALUES (1), (2);
+    CREATE TABLE stays (id int PRIMARY KEY, ward int REFERENCES wards ON UPDATE CASCADE CHECK (ward < 9), days int, note text,
+      CHECK (CASE WHEN days > 0 THEN true ELSE note::int > 0 END)) WITH (audit);
+    INSERT INTO stays VALUES (1, 1, 1, 'fever'), (2, 2, 1, 'cough');
+    CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NEW; END $$`,
+  );
+  for (const write of [
+    () => as('editor')('PATCH /entity/stays/2', { days: 0 }),
+    () => aql('editor', `UPDATE '2' WITH { days: 0 } IN stays`),
+  ]) {
+    const attempt = async () => expect((await write()).text).toContain('cough');
+    expect(await readBy('editor', attempt, ['1', '2'], 'stays')).toEqual(['2']);
+  }
+  const query = 'UPDATE wards SET id = 9 WHERE id = 2';
+  const { error } = (await as('editor')('POST /query/sql', { query })).json;
+  expect([error.details.sqlstate, error.details.detail]).toEqual(['23514', undefined]);
+  const missing = () => as('editor')('PATCH /entity/stays/3', { days: 0 });
+  expect(await readBy('editor', missing, ['3'], 'stays')).toEqual([]);
+  for (const trigger of [
+    'BEFORE UPDATE ON stays FOR EACH ROW',
+    'AFTER UPDATE ON stays FOR EACH ROW',
+    'AFTER UPDATE ON stays REFERENCING OLD TABLE AS gone FOR EACH STATEMENT',
+  ]) {
+    await sql('root', `CREATE OR REPLACE TRIGGER peek ${trigger} EXECUTE FUNCTION pass()`);
+    const cascade = () => sql('editor', 'UPDATE wards SET id = id + 1 WHERE id > 1');
+    expect([trigger, await readBy('editor', cascade, ['1', '2'], 'stays')]).toEqual([
+      trigger,
+      ['2'],
+    ]);
+  }
+});
+
+test('a row is found by its primary key, whichever column is the shard key', async () => {
+  await sql(
+    'root',
+    `CREATE TABLE cases (clinic text, id int, PRIMARY KEY (id, clinic)) WITH (audit, shard_key = clinic);
+    CREATE TABLE codes (code text PRIMARY KEY) WITH (audit, shard_key = code);
+    INSERT INTO cases VALUES ('nord', 7); INSERT INTO codes VALUES ('icd:10')`,
+  );
+  for (const [table, ...keys] of [
+    ['cases', 'nord:7', '[7, "nord"]'],
+    ['codes', 'icd:10'],
+  ]) {
+    const encoded = keys.map((key) => encodeURIComponent(key));
+    const read = () => sql('viewer', `TABLE ${table}`);
+    expect(await readBy('viewer', read, [...encoded, '8'], table)).toEqual(encoded);
+  }
+});
+
 test('documents, edges, partitions and large reads are recorded', async () => {
   await as('root')('POST /collections', { name: 'docs' });
   await as('root')('POST /collections', { name: 'knows', type: 'edge' });

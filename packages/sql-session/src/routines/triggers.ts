@@ -220,6 +220,7 @@ export class Triggers implements StatementTriggers {
     triggers: readonly SqlTrigger[],
   ): Task<ValueObject | undefined> {
     const rows = rowsOf(write.collection);
+    if (write.isCascaded === true) this.#audit(session, write, write.old);
     const [old, proposed] = [rows.rowOf(write.old), rows.rowOf(write.new)];
     let row = proposed;
     // In PostgreSQL, a cascade is a trigger itself.
@@ -250,7 +251,10 @@ export class Triggers implements StatementTriggers {
     const triggers = triggersFor(write, 'after', 'row');
     return triggers.length === 0
       ? triggers
-      : this.#runBefore(write, (session) => this.#select(session, triggers, row));
+      : this.#runBefore(write, (session) => {
+          if (write.isCascaded === true) this.#audit(session, write, row.before?.document());
+          return this.#select(session, triggers, row);
+        });
   }
 
   *#select(
@@ -272,10 +276,25 @@ export class Triggers implements StatementTriggers {
     const { old, new: row } = changeOf({ ...written, collection });
     const write = { collection, event };
     const batch = this.#batchOf(write);
+    const audit = (session: CodeSession): void =>
+      this.#audit(session, write, written.before?.document());
     return this.#run(write, function* (session) {
+      audit(session);
       if (old !== null) yield* awaited((batch.old ??= makeList(session)).add(old));
       if (row !== null) yield* awaited((batch.new ??= makeList(session)).add(row));
     });
+  }
+
+  /** The action of a foreign key runs below the audit of reads, but a trigger gets its rows. */
+  #audit(
+    { access: { database, caller } }: CodeSession,
+    { collection }: WriteEvent,
+    old: ValueObject | undefined,
+  ): void {
+    if (old === undefined) return;
+    database.readAudit
+      ?.open(caller.principal, collection)
+      ?.add(this.#transaction.reader(collection).uuidOf(old['_key'] as string));
   }
 
   fire(trigger: SqlTrigger, row: WrittenRow): Awaitable<void> {

@@ -63,7 +63,9 @@ test.each(Object.entries(assumedTables))('the SQL of the guide %s runs', async (
   const text = readFileSync(new URL(`../../docs/how-to/${page}.md`, import.meta.url), 'utf8');
   const scripts = [...text.matchAll(/^```sql\n([^]*?)^```$/gm)];
   expect(scripts).not.toEqual([]);
-  for (const [, script] of scripts) await database.sql(script!);
+  // Encryption needs a server's key file, with which `tests/operations` follows the guides.
+  for (const [, script] of scripts)
+    await database.sql(script!.replaceAll(/, encryption = '.*?'/g, ''));
 });
 
 test('the policies of the guide row-level-security show Ann only her note', async () => {

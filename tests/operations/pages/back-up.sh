@@ -13,6 +13,7 @@ run 3 /backups backups
 
 aql 'INSERT { _key: "last" } INTO orders'
 before=$(date -u +%FT%T.%3NZ)
+themisdb backup backups/shop
 curl -X DELETE localhost:8080/collections/orders
 run 4 2026-12-17T18:41:00Z "$before"
 prints '^2$' aql 'RETURN COUNT(FOR o IN orders RETURN 1)'

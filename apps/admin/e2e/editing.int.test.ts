@@ -272,6 +272,8 @@ describe('editing and querying on a cluster with users', needsChromium, () => {
       .poll(() => page.locator('tbody tr').allTextContents())
       .toEqual([expect.stringMatching(/ROWS_READ.*demo\/patients · 1 row/)]);
     await inspect(page, 'audit-rows');
+    await page.getByPlaceholder('Only the table').pressSequentially('other\n');
+    await page.getByText('No entry meets these conditions').waitFor();
     await link(page, 'Tenants').click();
     await page.getByRole('row', { name: /demo.*0 of 77/ }).waitFor();
     await page.getByText('Nobody has been erased here').waitFor();

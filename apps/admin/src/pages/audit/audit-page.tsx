@@ -43,6 +43,8 @@ const words = {
     older: 'Older entries',
     newest: 'Newest entries',
     none: 'No entries. This log records sign-ins, denied requests, backups, and changes to permissions or the cluster.',
+    noMatch:
+      'No entry meets these conditions. Names must match exactly, and only tables with the parameter audit record their reads.',
     verify: 'To verify the logs of all nodes from your own machine, run:',
   },
   de: {
@@ -71,6 +73,8 @@ const words = {
     older: 'Ältere Einträge',
     newest: 'Neueste Einträge',
     none: 'Keine Einträge. Hier stehen Anmeldungen, Ablehnungen, Sicherungen und Änderungen an Rechten oder am Cluster.',
+    noMatch:
+      'Kein Eintrag erfüllt diese Bedingungen. Namen müssen genau stimmen, und Lesezugriffe stehen hier nur für Tabellen mit dem Parameter audit.',
     verify: 'Das prüft die Protokolle aller Knoten auf dem eigenen Rechner:',
   },
 };
@@ -156,7 +160,7 @@ function Search({
   };
   useKeys({ '/': () => document.querySelector<HTMLElement>('[type="search"]')?.focus() });
   return (
-    <form className="row wrap" role="search" onSubmit={submit}>
+    <form className="pane row wrap" role="search" onSubmit={submit}>
       <Select
         isBare
         label={text.event}
@@ -231,7 +235,7 @@ function Entries({ log: { entries, next }, filters }: LogProps): ReactElement {
           rows={entries}
           keyOf={idOf}
           chosen={chosen && idOf(chosen)}
-          empty={text.none}
+          empty={filterNames.some((name) => filters[name] !== '') ? text.noMatch : text.none}
           columns={[
             {
               title: text.time,

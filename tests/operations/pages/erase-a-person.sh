@@ -1,0 +1,14 @@
+secured 8080
+themisdb start
+sql() { send POST /query/sql "$(jq -Rs '{query: .}')" -H 'X-Themis-Namespace: nord'; }
+sql <<<'CREATE TABLE patients (id int PRIMARY KEY); CREATE TABLE visits (id int PRIMARY KEY); INSERT INTO patients VALUES (4711)'
+send POST /collections '{"name": "notes"}' -H 'X-Themis-Namespace: nord'
+sql <"$page/sql1"
+aql 'INSERT { patient: 4711 } INTO notes' -n nord
+run 1
+prints '^0$' aql 'RETURN COUNT(FOR n IN notes RETURN 1)' -n nord
+
+curl localhost:8080/erasures -H 'X-Themis-Namespace: nord' >erasures.json
+ERASURE_ID=$(jq -r '.erasures[0].id' erasures.json)
+run 2
+grep -q "$(awk '{ print $NF }' "$out")" erasures.json

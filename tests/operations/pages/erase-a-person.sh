@@ -1,3 +1,4 @@
+# shellcheck disable=SC2154 # reader.sh and the test set these variables.
 secured 8080
 themisdb start
 sql() { send POST /query/sql "$(jq -Rs '{query: .}')" -H 'X-Themis-Namespace: nord'; }
@@ -10,5 +11,6 @@ prints '^0$' aql 'RETURN COUNT(FOR n IN notes RETURN 1)' -n nord
 
 curl localhost:8080/erasures -H 'X-Themis-Namespace: nord' >erasures.json
 ERASURE_ID=$(jq -r '.erasures[0].id' erasures.json)
+export ERASURE_ID
 run 2
 grep -q "$(awk '{ print $NF }' "$out")" erasures.json

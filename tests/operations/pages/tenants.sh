@@ -1,3 +1,4 @@
+# shellcheck disable=SC2154 # reader.sh and the test set these variables.
 secured 8080
 (umask 077 && openssl rand -base64 32 >field.keys)
 "$node" --import "$root/packages/testing/src/ts-register.mjs" --no-warnings --input-type=module --eval "

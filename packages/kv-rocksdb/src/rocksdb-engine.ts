@@ -1,4 +1,5 @@
-import { mkdir, realpath, statfs } from 'node:fs/promises';
+import { mkdir, readdir, realpath, statfs } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   blockBytesOf,
   emptyBytes,
@@ -7,6 +8,7 @@ import {
   hasCode,
   PendingCalls,
   PartSize,
+  Serial,
 } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import {
@@ -30,6 +32,7 @@ import { native } from './errors.ts';
 import { lockFolder, pinFolder, type PinnedFolder } from './folder-lock.ts';
 import { isGuard, type RegionBytes } from './guard-keys.ts';
 import { openMakingRoom } from './orphan-files.ts';
+import { eraseQuotedKeys, finishRedaction } from './quoted-keys.ts';
 import { Reader, type Values } from './reader.ts';
 import { Writer } from './writer.ts';
 
@@ -87,13 +90,14 @@ export async function openRocksDB(options: RocksDBOptions): Promise<KvEngine> {
   const folder = options.pinsFolder
     ? pinFolder(path, lock)
     : { ...lock, path, isReplaced: () => false };
-  const session = await openMakingRoom(path, () =>
-    openNative(folder.path, {
+  const session = await openMakingRoom(path, async () => {
+    await finishRedaction(folder.path);
+    return await openNative(folder.path, {
       writeBufferBytes: options.writeBufferBytes ?? 64 * 1024 * 1024,
       blockBytes: options.blockBytes ?? 8192,
       backgroundJobs: options.backgroundJobs ?? 2,
-    }),
-  ).catch((error: unknown) => {
+    });
+  }).catch((error: unknown) => {
     folder.release();
     if (error instanceof Error) error.message = error.message.replaceAll(folder.path, () => path);
     throw error;
@@ -110,10 +114,11 @@ function pause(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
 }
 
-// A key that in practice sorts after all stored keys. It is used only for size estimates and compaction.
+// A key that in practice sorts after all stored keys. It is never stored.
 const highKey = new Uint8Array(300).fill(0xff);
 const scrubStepBytes = 256 * 1024;
 const firstReadEntriesMax = 256;
+const purgePollMsMax = 10_000;
 
 /** A native snapshot. Creating and destroying one is costly, so all callers between two write batches share it. */
 interface SharedSession {
@@ -147,7 +152,9 @@ class Engine implements KvEngine {
   readonly #pendingReads: PendingCalls;
   readonly #reader: Reader;
   readonly #writer: Writer;
-  readonly #compactor: Compactor | undefined;
+  readonly #makeCompactor: (() => Compactor) | undefined;
+  #compactor: Compactor | undefined;
+  readonly #purges = new Serial();
   readonly #isGuard: ((key: Uint8Array) => boolean) | undefined;
   readonly #snapshots = new Set<Snapshot>();
   /** The native snapshot that includes every write that has resolved, if one is open. */
@@ -191,15 +198,17 @@ class Engine implements KvEngine {
     });
     if (regionBytes === undefined) return;
     this.#isGuard = (key) => isGuard(key, regionBytes);
-    this.#compactor = new Compactor({
-      engine: this,
-      regionBytes,
-      roundMs: compactorRoundMs,
-      watchSnapshots: () => {
-        const open = [...this.#snapshots];
-        return () => open.every(({ released }) => released);
-      },
-    });
+    this.#makeCompactor = () =>
+      new Compactor({
+        engine: this,
+        regionBytes,
+        roundMs: compactorRoundMs,
+        watchSnapshots: () => {
+          const open = [...this.#snapshots];
+          return () => open.every(({ released }) => released);
+        },
+      });
+    this.#compactor = this.#makeCompactor();
     if (findsDeletedRanges === true) this.#compactor.findDeletedRanges();
   }
 
@@ -338,6 +347,30 @@ class Engine implements KvEngine {
     await this.#measureFiles();
   }
 
+  async purge(signal: AbortSignal): Promise<void> {
+    // A bounded range is compacted down to the last level.
+    await this.compact({ gte: emptyBytes });
+    const replaced = await this.#purges.run(async () => {
+      this.#mustBeOpen();
+      // Its candidates are bounded by deleted keys, which RocksDB would write to its log.
+      const compactor = this.#compactor;
+      this.#compactor = this.#makeCompactor?.();
+      await compactor?.close();
+      return await native('purging', () => eraseQuotedKeys(this.#folder.path));
+    });
+    const isKept = async (): Promise<boolean> => {
+      this.#mustBeOpen();
+      const files = await native('purging', () => readdir(this.#folder.path));
+      return files.some((file) => file.endsWith('.sst') && replaced.has(Number.parseInt(file, 10)));
+    };
+    // A read keeps the files with which it began. After a point read, RocksDB deletes them only with its next flush.
+    for (let pollMs = 100; await isKept(); pollMs = Math.min(2 * pollMs, purgePollMsMax)) {
+      await sleep(pollMs, undefined, { signal });
+      await this.write([{ type: 'delete', key: highKey }]);
+      await this.flush();
+    }
+  }
+
   /**
    * Once RocksDB has run out of space, it refuses a compaction whose input is larger than the free space, and the
    * binding crashes the process on that refusal. A compaction that is due or running may be about to run out, and a
@@ -399,6 +432,7 @@ class Engine implements KvEngine {
     this.#stopped ??= 'it is closed';
     this.#reader.send(this.#session);
     await Promise.all([this.#compactor?.close(), this.#writer.close()]);
+    await this.#purges.run(() => Promise.resolve());
     for (const snapshot of this.#snapshots) snapshot.release();
     await Promise.all([...this.#cursors].map((cursor) => cursor.close()));
     // Closing would delete files of the other folder.

@@ -69,6 +69,11 @@ export interface KvEngine {
   /** Makes all earlier writes durable. */
   flush(): Promise<void>;
   compact(range?: KvRange): Promise<void>;
+  /**
+   * Resolves once no file has an entry that was deleted before the oldest snapshot, except the runs that `rewriteRuns` serves.
+   * It waits for the scans that are open. Absent in engines without files.
+   */
+  purge?(signal: AbortSignal): Promise<void>;
   /** Estimates the size of a range on disk, in bytes. */
   approximateSize(range: KvRange): Promise<number>;
   stats(): KvStats;

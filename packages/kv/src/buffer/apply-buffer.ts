@@ -145,6 +145,11 @@ export class ApplyBuffer extends BufferedEngine {
     await this.inner.compact(range);
   }
 
+  async purge(signal: AbortSignal): Promise<void> {
+    await this.#drained();
+    await this.inner.purge?.(signal);
+  }
+
   async isCompactionPending(): Promise<boolean> {
     return (await this.inner.isCompactionPending?.()) ?? false;
   }

@@ -237,6 +237,10 @@ class CachedEngine implements KvEngine {
     return this.#engine.compact(range);
   }
 
+  async purge(signal: AbortSignal): Promise<void> {
+    await this.#engine.purge?.(signal);
+  }
+
   approximateSize(range: KvRange): Promise<number> {
     return this.#engine.approximateSize(range);
   }

@@ -377,6 +377,12 @@ export class LayeredEngine implements KvEngine {
     await this.store.inner.compact(range);
   }
 
+  async purge(signal: AbortSignal): Promise<void> {
+    await this.maintenance.settle();
+    await this.flush();
+    await this.store.inner.purge?.(signal);
+  }
+
   async approximateSize(whole: KvRange): Promise<number> {
     const { inner, manifest } = this.store;
     let bytes = 0;

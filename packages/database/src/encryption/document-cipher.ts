@@ -1,4 +1,11 @@
-import { isObject, makeObject, utf8Encode, type Value, type ValueObject } from '@themisdb/base';
+import {
+  isObject,
+  makeObject,
+  MemoryBudget,
+  utf8Encode,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { encodeTuple } from '@themisdb/kv';
 import type { FieldLocation, RootKeys } from '@themisdb/pki';
 import {
@@ -35,10 +42,17 @@ type KeyedTokens = IndexedTokens & { readonly key: number };
  */
 export class DocumentCipher implements StoreCipher {
   readonly keyrings: Keyrings;
-  readonly #cache = new PlaintextCache();
+  readonly #cache: PlaintextCache;
 
-  /** Without root keys, every operation that needs one fails with ENCRYPTION_KEY_MISSING. */
-  constructor(readRoots: (() => RootKeys) | undefined) {
+  /**
+   * @param readRoots Without root keys, every operation that needs one fails with ENCRYPTION_KEY_MISSING.
+   * @param indexMemory The budget of the search indexes. Without it, no decrypted value is cached.
+   */
+  constructor(
+    readRoots: (() => RootKeys) | undefined,
+    indexMemory: MemoryBudget = new MemoryBudget(0),
+  ) {
+    this.#cache = new PlaintextCache(indexMemory);
     this.keyrings = new Keyrings(readRoots);
   }
 

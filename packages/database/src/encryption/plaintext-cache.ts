@@ -1,3 +1,4 @@
+import type { MemoryBudget, MemoryHolder } from '@themisdb/base';
 import { isEncryptedSearchIndex, type CollectionInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
 
@@ -8,6 +9,8 @@ interface Entry {
 }
 
 const generationBytesMax = 16 * 2 ** 20;
+/** The part of the budget of the search indexes that one generation may take. */
+const generationShare = 1 / 16;
 const entryBytes = 300;
 const searched = new WeakMap<CollectionInfo, ReadonlySet<string>>();
 
@@ -15,10 +18,23 @@ const searched = new WeakMap<CollectionInfo, ReadonlySet<string>>();
  * Keeps recently decrypted values of the attributes with a search index. A search reads those of its candidates, and the
  * query reads them again. When the younger of two generations is full, the older is dropped.
  */
-export class PlaintextCache {
+export class PlaintextCache implements MemoryHolder {
+  readonly #memory: MemoryBudget;
+  readonly #generationBytes: number;
   #young = new Map<string, Entry>();
   #old = new Map<string, Entry>();
   #youngBytes = 0;
+  #oldBytes = 0;
+
+  /** The cache joins the budget only while it has entries, because each holder lessens the share of the others. */
+  constructor(memory: MemoryBudget) {
+    this.#memory = memory;
+    this.#generationBytes = Math.min(generationBytesMax, generationShare * memory.bytesMax);
+  }
+
+  get bytes(): number {
+    return this.#youngBytes + this.#oldBytes;
+  }
 
   /** Returns the plaintext of `encrypted`, or undefined if `decrypt` does. */
   get(
@@ -40,15 +56,20 @@ export class PlaintextCache {
   clear(): void {
     this.#young.clear();
     this.#old.clear();
-    this.#youngBytes = 0;
+    this.#youngBytes = this.#oldBytes = 0;
+    this.#memory.leave(this);
   }
 
   #add(key: string, entry: Entry): void {
     const bytes = entry.encrypted.length + entry.text.length + entryBytes;
-    if (bytes > generationBytesMax / 16) return;
+    if (bytes > this.#generationBytes / 16) return;
+    this.#memory.join(this);
+    if (this.#youngBytes + bytes > this.#generationBytes) {
+      [this.#old, this.#oldBytes] = [this.#young, this.#youngBytes];
+      [this.#young, this.#youngBytes] = [new Map(), 0];
+    }
     this.#young.set(key, entry);
-    if ((this.#youngBytes += bytes) < generationBytesMax) return;
-    [this.#old, this.#young, this.#youngBytes] = [this.#young, new Map(), 0];
+    this.#youngBytes += bytes;
   }
 }
 

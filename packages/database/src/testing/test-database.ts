@@ -1,4 +1,4 @@
-import type { MemoryBudget, Thresholds } from '@themisdb/base';
+import { MemoryBudget, type Thresholds } from '@themisdb/base';
 import { withApplyBuffer, type KvEngine } from '@themisdb/kv';
 import { checkCollectionSpec } from '@themisdb/models';
 import { EphemeralCipher, RootKeys } from '@themisdb/pki';
@@ -86,7 +86,7 @@ export async function openTestDatabase(
   env: SimEnv,
   { shards = 1, rootKeys, isAllowed, roles, ...options }: TestDatabaseOptions = {},
 ): Promise<TestDatabase> {
-  const cipher = new DocumentCipher(rootKeys);
+  const cipher = new DocumentCipher(rootKeys, new MemoryBudget(2 ** 24));
   const files = options.files ?? {
     engine: await openEngine(env, options),
     directory: `wal-${env.prng.between(0, 1e9)}`,

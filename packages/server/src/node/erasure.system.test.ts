@@ -2,6 +2,7 @@ import { createHmac, createPublicKey, verify } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { openRocksDB } from '@themisdb/kv-rocksdb';
 import type { ErasureStatus, SignedReceipt } from '@themisdb/protocol';
 import { until } from '@themisdb/testing/until';
 import { expect, onTestFinished, test } from 'vitest';
@@ -56,6 +57,16 @@ function expectOnlyBob(contents: string, models: number = tables.length): void {
   expect(contents.match(/cough"/g)).toHaveLength(models);
 }
 
+/** Makes the marker the bound of a file of RocksDB, as an indexed value can be in a large database. The manifest then quotes it. */
+async function boundFileByMarker(data: string): Promise<void> {
+  const engine = await openRocksDB({ path: join(data, 'state') });
+  const bound = Buffer.from(marker);
+  await engine.write([{ type: 'put', key: bound, value: bound }]);
+  await engine.flush();
+  await engine.write([{ type: 'delete', key: bound }]);
+  await engine.close();
+}
+
 test('an erased person is in no response, no file of a node, no standby and no restore', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-erasure-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -66,6 +77,7 @@ test('an erased person is in no response, no file of a node, no standby and no r
     'backup-target': target,
   });
   onTestFinished(() => cluster.stop());
+  await boundFileByMarker(standbyData);
   const standby = await startTestServer({ engine: 'rocksdb', data: standbyData });
   onTestFinished(() => standby.stop());
   const node = cluster.nodes[0]!;
@@ -99,7 +111,8 @@ test('an erased person is in no response, no file of a node, no standby and no r
   await send(node, 'POST /collections/notes/indexes', { type: 'text', fields: ['text'] });
   await send(standby, 'POST /api/admin/standby', { of: cluster.nodes.map(({ url }) => url) });
   await runJob('', {});
-  for (const each of folders) await until(() => filesWith(each, marker).length > 0);
+  for (const each of folders) await until(() => filesWith(each, key).length > 0);
+  expect(filesWith(standbyData, marker).join()).toContain('MANIFEST');
   const asOf = Date.now();
   expect(await contentsOf(node, 'default', asOf)).toContain(marker);
 

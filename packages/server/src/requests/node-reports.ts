@@ -265,9 +265,10 @@ const reports: {
     isDone: purges.advance(purge!),
     shards: [...data.shards].flatMap(([shard, each]) => (each.status().isMember ? shard : [])),
   }),
-  afterErasure({ database: { queries, feedReaders } }) {
+  afterErasure({ database: { queries, cipher, feedReaders } }) {
     // The planner's samples are rows.
     queries.forgetStatistics();
+    cipher.clearCache();
     return [...feedReaders].flatMap(([namespace, users]) =>
       Array.from(users, (user) => [namespace, user] as const),
     );

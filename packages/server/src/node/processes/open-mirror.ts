@@ -57,7 +57,8 @@ export async function openMirrorData(
     ...options.memoryPlan,
   };
   const env = { ...options.env, clock, foreground: { events: 0, shortRequests: 0 } };
-  const cipher = new DocumentCipher(options.rootKeys);
+  const indexMemoryBytes = new MemoryBudget(memory.indexBytes);
+  const cipher = new DocumentCipher(options.rootKeys, indexMemoryBytes);
   const start = await link.join();
   // The mirror has missed the earlier announcements.
   await owner.ask('endIds', []);
@@ -89,7 +90,7 @@ export async function openMirrorData(
       memory.columnCacheBytes + 2 * memory.memtableBytes + memory.logCacheBytes,
     ),
     recentWritesBytes: new MemoryBudget(memory.recentWritesBytes),
-    indexMemoryBytes: new MemoryBudget(memory.indexBytes),
+    indexMemoryBytes,
   };
   const mirrors = await MirrorReplicas.open(
     {

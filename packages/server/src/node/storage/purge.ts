@@ -12,6 +12,8 @@ import type { NodeData, PurgeOrder } from '../../contract/node-data.ts';
 
 /** The wait before each attempt. Meanwhile, removed replicas are discarded. */
 const delayMs = 3000;
+/** The second attempt of an erasure usually only confirms the first. */
+const retryMsMin = 250;
 
 /** Deletes data from one replica. For the result, see `ShardStore.eraseMoved`. */
 type Erase = (store: ShardStore, shard: number) => Promise<number | undefined>;
@@ -21,11 +23,11 @@ export async function tryPurge(
   data: NodeData,
   erase: Erase,
   signal: AbortSignal,
-  rewritesFiles: boolean = true,
+  { rewritesFiles = true, afterMs = delayMs }: { rewritesFiles?: boolean; afterMs?: number } = {},
 ): Promise<boolean> {
   const { env, shards } = data;
   try {
-    await env.timers.sleep(delayMs, signal);
+    await env.timers.sleep(afterMs, signal);
     await data.coordinator.refreshMap();
     // Every replica gets its turn, because other nodes wait for the ones that lead.
     const waits: number[] = [];
@@ -87,7 +89,12 @@ export async function purgeErased(
     const waitMs = await store.eraseHistory(known.eraser, known.redaction);
     return waitMs ?? (kind === 'files' ? await store.eraseRemnants(known.eraser) : undefined);
   };
-  while (!(await tryPurge(data, erase, signal, kind === 'files'))) signal.throwIfAborted();
+  // The first wait also lets the readers of the change feed get the keys of the removed rows.
+  for (let retries = 0; ; retries++) {
+    const afterMs = retries === 0 ? delayMs : Math.min(delayMs, retryMsMin * retries);
+    if (await tryPurge(data, erase, signal, { rewritesFiles: kind === 'files', afterMs })) return;
+    signal.throwIfAborted();
+  }
 }
 
 function redactionOf(namespaces: readonly string[], untilMs: number): Redaction {

@@ -18,7 +18,7 @@ import {
   type Reference,
   type Row,
 } from '@themisdb/models';
-import { themisError, type Uuid } from '@themisdb/protocol';
+import { looksLikeUrn, themisError, type Uuid } from '@themisdb/protocol';
 import type { CatalogView, Store, StoredRecord, Transaction } from '@themisdb/storage';
 import { clearedBy, setsColumns, Traces, type Cause } from './traces.ts';
 
@@ -69,6 +69,8 @@ export class PersonSearch {
   /** By the table and the uuid of a row that must not go. Another reference can still remove it. */
   readonly #refusals = new Map<string, () => Error>();
   #count = 0;
+  /** The number of old versions that have added a mark. */
+  #formerValues = 0;
 
   constructor(deps: SearchDeps, subject: CollectionInfo) {
     const { transaction, hashKey } = deps;
@@ -96,7 +98,11 @@ export class PersonSearch {
     for (const table of this.traces.references.leavesOf(this.#subject) as CollectionInfo[]) {
       const row = rowWithKey(table, key);
       const reader = transaction.reader(table);
-      const uuid = reader.uuidOf(row('_key') as string);
+      // Equal values, such as 1.5 and 1.50, can have different keys.
+      const primaryKey = table.sql?.primaryKey?.columns;
+      const [equal] =
+        primaryKey === undefined ? [] : await findRows(transaction, table, primaryKey, row);
+      const uuid = equal ?? reader.uuidOf(row('_key') as string);
       const record = await reader.get(uuid);
       if (record === undefined) await this.#markDeleted(table, row, uuid);
       else this.#remove(table, record);
@@ -104,8 +110,8 @@ export class PersonSearch {
     await this.#followAll();
     const snapshot = await store.beginSnapshot({ readOnly: true });
     try {
-      for (let before = -1; this.#count !== before;) {
-        before = this.#count;
+      for (let before = -1; this.#count + this.#formerValues !== before;) {
+        before = this.#count + this.#formerValues;
         for (const table of this.#tables)
           if (this.traces.concerns(table)) await this.#scanPast(snapshot, table);
         await this.#followAll();
@@ -146,8 +152,12 @@ export class PersonSearch {
     this.#mark(table, row, record.uuid, this.traces.references.to(table));
   }
 
-  /** The unique values of a deleted row may have passed to another one, and with them the rows that refer to them. */
   async #markDeleted(table: CollectionInfo, row: Row, uuid: Uuid): Promise<void> {
+    this.#mark(table, row, uuid, await this.#referencesToPast(table, row));
+  }
+
+  /** The unique values of an old version may have passed to another row, and with them the rows that refer to them. */
+  async #referencesToPast(table: CollectionInfo, row: Row): Promise<Reference[]> {
     const last = this.#lastFormOf(table);
     const references: Reference[] = [];
     for (const each of this.traces.references.to(table)) {
@@ -159,7 +169,7 @@ export class PersonSearch {
         (await findRows(this.#deps.transaction, last, each.targets, row)).length > 0;
       if (!isTaken) references.push(each);
     }
-    this.#mark(table, row, uuid, references);
+    return references;
   }
 
   #mark(table: CollectionInfo, row: Row, uuid: Uuid, references: readonly Reference[]): void {
@@ -172,7 +182,7 @@ export class PersonSearch {
   async #followAll(): Promise<void> {
     const { transaction, slice } = this.#deps;
     while (this.#queue.length > 0) {
-      const declared = new Set<Reference>();
+      const declared = new Set<Extract<Reference, { kind: 'declared' }>>();
       for (const { table, row, references } of this.#queue.splice(0))
         for (const reference of references) {
           const { from } = reference;
@@ -185,21 +195,36 @@ export class PersonSearch {
         }
       for (const reference of declared)
         for await (const records of transaction.reader(reference.from as CollectionInfo).scan()) {
-          for (const record of records)
-            if (this.traces.causeBehind(reference, rowOf(record), earliest) !== undefined)
-              this.#reach(reference, record);
+          for (const record of records) {
+            const row = rowOf(record);
+            if (this.traces.isListedIn(reference, row, earliest))
+              this.#reach(reference, record, true);
+            else if (this.#refers(reference, row)) this.#reach(reference, record);
+          }
           await slice.next();
         }
     }
   }
 
-  #reach(reference: Reference, record: StoredRecord): void {
+  /** A URN can be matched only here, because a backup's list has no uuids. */
+  #refers(reference: Extract<Reference, { kind: 'declared' }>, row: Row): boolean {
+    const { to, columns } = reference;
+    const value = row(columns[0]!);
+    const urn = typeof value === 'string' && looksLikeUrn(value) ? value : '';
+    const [namespace, collection, uuid = ''] = urn.split(':').slice(3);
+    return namespace === this.#subject.namespace && collection === to.name
+      ? this.traces.changesOf(to, uuid.toLowerCase(), earliest) === 'erased'
+      : this.traces.causeBehind(reference, row, earliest) !== undefined;
+  }
+
+  /** @param isListed Whether the reference is one of several in an array. */
+  #reach(reference: Reference, record: StoredRecord, isListed = false): void {
     const table = reference.from as CollectionInfo;
     const { removed, cleared } = this.#effectOn(table);
     if (removed.has(record.uuid)) return;
     const { onDelete } = reference.kind === 'foreign key' ? reference.spec : {};
     const isOther = this.cause.subjects.has(table.oid);
-    if (!isOther && onDelete !== 'restrict' && !setsColumns(reference))
+    if (!isOther && !isListed && onDelete !== 'restrict' && !setsColumns(reference))
       return this.#remove(table, record);
     if (!cleared.has(record.uuid)) this.#countRow();
     const columns = onDelete === 'set null' ? clearedBy(reference) : [];
@@ -209,9 +234,11 @@ export class PersonSearch {
     const name = `${shownNameOf(table)}.${reference.columns[0]!}`;
     this.#refusals.set(`${table.id} ${record.uuid}`, () =>
       themisError('FOREIGN_KEY_VIOLATION', {
-        message: isOther
-          ? `the erasure would reach another row of ${shownNameOf(table)}, through ${name}; change that reference first, or declare it ON DELETE SET NULL`
-          : `the erasure would break the foreign key ${name}, which is ON DELETE RESTRICT; delete or change the rows that refer to it first`,
+        message: isListed
+          ? `an array in ${name} refers to a row that would be erased; remove that element first, or the row that has the array`
+          : isOther
+            ? `the erasure would reach another row of ${shownNameOf(table)}, through ${name}; change that reference first, or declare it ON DELETE SET NULL`
+            : `the erasure would break the foreign key ${name}, which is ON DELETE RESTRICT; delete or change the rows that refer to it first`,
         details: { collection: table.name, column: reference.columns[0]! },
       }),
     );
@@ -243,7 +270,11 @@ export class PersonSearch {
     const { uuid } = record;
     const row = rowOf(record);
     const key = row('_key') as string;
-    if (removed.has(uuid) || deleted.has(key)) return;
+    if (removed.has(uuid) || deleted.has(key)) {
+      const references = await this.#referencesToPast(table, row);
+      if (this.traces.markValues(table, row, this.cause, references)) this.#formerValues++;
+      return;
+    }
     const last = this.#lastFormOf(table);
     const exists =
       this.#isPresent(last) && (await this.#deps.transaction.reader(last).get(uuid)) !== undefined;

@@ -2,10 +2,13 @@
 //
 // A version of a row is judged on its own, and only by erasures that are later than it:
 // - It goes if its row is marked, or if it refers to a marked row.
-// - It only loses such a reference if the foreign key sets null or a default, or if it lies in the person's own table.
+// - It only loses such a reference if the foreign key sets null or a default, if it lies in the person's own table,
+//   or if it is an element of an array, which refers to other people too.
 //
 // A marked table stands for every table with its oid or its name. That covers renamed, rewritten and restored forms of it.
-import type { CollectionInfo } from '@themisdb/catalog';
+// In the backups of another cluster, only the name counts, because any table may have that oid there.
+import { isArray } from '@themisdb/base';
+import { ownColumnsIn, type CollectionInfo } from '@themisdb/catalog';
 import {
   keyText,
   References,
@@ -15,6 +18,7 @@ import {
   type Row,
   type Table,
 } from '@themisdb/models';
+import { attributeOfColumn } from '@themisdb/protocol';
 import { formatTimestamp, type Eraser } from '@themisdb/storage';
 import { keyedHash } from './keyed-hash.ts';
 
@@ -45,6 +49,8 @@ export interface ListedErasure {
   readonly version: string;
   readonly hashKey: string;
   readonly tables: readonly MarkedTable[];
+  /** The source that has erased the rows, if it is not the one whose backup is restored. */
+  readonly origin?: string | undefined;
 }
 
 /** The erasure to which a mark belongs. */
@@ -78,9 +84,11 @@ export class Traces {
   constructor(tables: readonly Table[], erasures: readonly ListedErasure[]) {
     this.references = new References(tables);
     this.#hashKeys = [...new Set(erasures.map(({ hashKey }) => hashKey))];
-    const formsOf = ({ oid, name }: MarkedTable): Table[] =>
-      tables.filter((table) => table.oid === oid || table.name === name);
-    for (const { version, tables: marked } of erasures) {
+    for (const { version, tables: marked, origin } of erasures) {
+      const formsOf = ({ oid, name }: MarkedTable): Table[] =>
+        tables.filter(
+          (table) => table.name === name || (origin === undefined && table.oid === oid),
+        );
       const subjects = marked.filter(({ isSubject }) => isSubject).flatMap(formsOf);
       const cause = { version, subjects: new Set(subjects.map(({ oid }) => oid)) };
       for (const each of marked)
@@ -108,13 +116,16 @@ export class Traces {
     if (own !== undefined) return { cause: own, cleared: [] };
     const cleared: string[] = [];
     for (const reference of this.references.from(table)) {
+      if (this.isListedIn(reference, row, version)) cleared.push(...reference.columns);
       const cause = this.causeBehind(reference, row, version);
       if (cause === undefined) continue;
       const isKept = cause.subjects.has(table.oid) && reference.kind !== 'edge';
       if (!isKept && !setsColumns(reference)) return { cause, cleared: [] };
       cleared.push(...clearedBy(reference));
     }
-    return { cleared };
+    return {
+      cleared: cleared.length === 0 ? cleared : [...cleared, ...generatedFrom(table, cleared)],
+    };
   }
 
   /** Returns the erasure that has marked a row itself. */
@@ -144,6 +155,15 @@ export class Traces {
     return referent && this.#find(referent.table, kinds, referent.text, version);
   }
 
+  /** Whether a declared reference holds an array, of which an element refers to a marked row. */
+  isListedIn(reference: Reference, row: Row, version: string): boolean {
+    const value = reference.kind === 'declared' ? row(reference.columns[0]!) : null;
+    return (
+      isArray(value) &&
+      value.some((each) => this.causeBehind(reference, () => each, version) !== undefined)
+    );
+  }
+
   /**
    * Marks a row. Returns whether that has added anything.
    * @param references Those that lead to the row.
@@ -155,19 +175,26 @@ export class Traces {
     references: readonly Reference[] = this.references.to(table),
   ): boolean {
     const primaryKey = table.sql?.primaryKey?.columns;
-    const own = [keyTextOf(row), primaryKey && valuesText(table, primaryKey, row)];
-    const values = references
-      .map((each) =>
-        each.kind === 'foreign key' ? valuesText(table, each.targets, row) : undefined,
-      )
-      .filter((text) => !own.includes(text));
+    const [key, primaryKeyText] = identityOf(table, row);
     const add = (kind: MarkKind, text: string | undefined): boolean =>
       text !== undefined && this.#add(table, kind, this.#hashOf(text), cause, primaryKey);
     return [
-      add('keys', own[0]),
-      add('primaryKeys', own[1]),
-      ...values.map((text) => add('values', text)),
+      add('keys', key),
+      add('primaryKeys', primaryKeyText),
+      this.markValues(table, row, cause, references),
     ].includes(true);
+  }
+
+  /** Like `mark`, but only for the other unique values of a row, which can differ between its versions. */
+  markValues(table: Table, row: Row, cause: Cause, references: readonly Reference[]): boolean {
+    const own = identityOf(table, row);
+    return references
+      .flatMap(
+        (each) => (each.kind === 'foreign key' && valuesText(table, each.targets, row)) || [],
+      )
+      .filter((text) => !own.includes(text))
+      .map((text) => this.#add(table, 'values', this.#hashOf(text), cause, undefined))
+      .includes(true);
   }
 
   markChanges(table: Table, uuid: string, kind: 'erased' | 'affected', cause: Cause): void {
@@ -236,6 +263,23 @@ export class Traces {
 
 function keyTextOf(row: Row): string {
   return keyText(row('_key') as string);
+}
+
+function identityOf(table: Table, row: Row): [key: string, primaryKey: string | undefined] {
+  const primaryKey = table.sql?.primaryKey?.columns;
+  return [keyTextOf(row), primaryKey && valuesText(table, primaryKey, row)];
+}
+
+/** The generated columns that may copy some attributes. */
+function generatedFrom({ columns = [] }: Table, attributes: readonly string[]): string[] {
+  return columns
+    .filter(
+      ({ generated, sql }) =>
+        generated !== undefined &&
+        sql?.expression !== undefined &&
+        ownColumnsIn(sql.expression).some((name) => attributes.includes(attributeOfColumn(name))),
+    )
+    .map(({ name }) => name);
 }
 
 export function setsColumns(reference: Reference): boolean {

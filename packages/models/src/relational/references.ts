@@ -18,7 +18,7 @@ import {
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
-import { equalValueIn, keyIn, noEqualValue } from './key-values.ts';
+import { equalValueIn, hasSeveralForms, keyIn, noEqualValue } from './key-values.ts';
 import { findMatching, pathOf } from './related-rows.ts';
 import { storedFromText } from './sql-rules.ts';
 
@@ -143,7 +143,15 @@ export class References {
     if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'bigint')
       return undefined;
     const { to } = reference;
-    return { table: to, text: keyText(rowWithKey(to, String(value))('_key') as string) };
+    const id = splitEntityId(String(value));
+    const named = id && this.#find(id.collection);
+    const key = this.lineOf(to).some(({ oid }) => oid === named?.oid) ? id!.key : String(value);
+    const target = rowWithKey(to, key);
+    const primaryKey = to.sql?.primaryKey?.columns ?? [];
+    const byValue = primaryKey.some((name) => hasSeveralForms(findColumn(to.columns, name)))
+      ? valuesText(to, primaryKey, target)
+      : undefined;
+    return { table: to, text: byValue ?? keyText(target('_key') as string) };
   }
 
   /** The tables that hold the rows of a table: itself, or its partitions. */

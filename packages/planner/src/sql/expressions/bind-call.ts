@@ -59,6 +59,9 @@ export interface ResolvedCall {
   readonly isOfSession: boolean;
 }
 
+/** No definition, such as a default or a view, may call it, because an administrator would then run it unawares. */
+const directOnlyFunction = 'themis_erase';
+
 /** Chooses the overload of a function for its arguments. @throws 42883, 42725 */
 export function resolveCall(
   written: string,
@@ -72,6 +75,11 @@ export function resolveCall(
   const routine = overloadFor(name, given, (each) =>
     resolveFunction(name, each, functions, location),
   );
+  if (name === directOnlyFunction && context.schema.isDefinition === true)
+    throw sqlError('0A000', `cannot use function ${name} in a stored definition`, {
+      hint: 'Call it in a statement, or in a function whose body is a string.',
+      location,
+    });
   const operands = given.map((operand, i) => coerce(operand, routine.parameterTypes[i]!, context));
   if (routine.volatility !== 'immutable' && functions.some((each) => each.name === name))
     context.sessionCalls.add(name);

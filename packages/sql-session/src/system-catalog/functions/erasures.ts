@@ -11,6 +11,11 @@ export function defineErasureFunctions(): void {
     async ([collection, key, isDryRun = false], catalog) => {
       const [session, scope] = [sessionOf(catalog), scopeOf(catalog)];
       if (isDryRun) return jsonbOf(await previewErasure(session, { collection, key }));
+      if (
+        catalog.statement!.transaction?.readOnly === true ||
+        scope.setting('transaction_read_only') === 'on'
+      )
+        throw sqlError('25006', 'cannot execute themis_erase() in a read-only transaction');
       await scope.beforeLastingEffect();
       const erasure = await erasePerson(session, { collection, key }, (facts, commit) =>
         scope.audited([{ ...facts, operation: 'erase' }], commit),

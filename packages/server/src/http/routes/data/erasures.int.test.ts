@@ -74,8 +74,16 @@ test('a declared reference is followed, and one that leads nowhere refuses the e
   expect((await erase(root, '1')).text).toContain('names the table persons, which does not exist');
   await root.sql("ALTER TABLE memos SET (refers_to = 'about -> people')");
   expect(await effectsOf(root, '1')).toContain('memos 2 0');
+  await root.sql(
+    "INSERT INTO memos (about) VALUES ('people/1'), ('orders/1'), ('people/2'), ('[2, 5]'::jsonb)",
+  );
+  await root.http('POST /query/aql', {
+    query: 'FOR p IN people INSERT { about: p._urn } INTO memos',
+  });
+  expect(await effectsOf(root, '1')).toContain('memos 4 0');
+  expect((await erase(root, '5')).text).toContain('an array in memos.about refers to a row');
   await root.sql('ALTER TABLE memos RESET (refers_to)');
-  expect(await effectsOf(root, '1')).not.toContain('memos 2 0');
+  expect(await effectsOf(root, '1')).not.toContain('memos 4 0');
 });
 
 test.for([
@@ -94,6 +102,42 @@ test('an erasure cannot be part of a transaction block', async () => {
     code: '25001',
   });
   await root.sql('ROLLBACK');
+});
+
+test('a read-only transaction cannot erase', async () => {
+  await root.sql('SET default_transaction_read_only = on');
+  const erasing = root.sql("SELECT themis_erase('people', '1')");
+  await expect(erasing).rejects.toMatchObject({ code: '25006' });
+  await root.sql('RESET default_transaction_read_only');
+  expect((await root.http('GET /erasures')).json).toEqual({ erasures: [] });
+});
+
+test.for([
+  'CREATE TABLE trap (x jsonb DEFAULT #)',
+  'CREATE TABLE trap (x int CHECK (# IS NULL))',
+  'CREATE VIEW trap AS SELECT #',
+  'CREATE VIEW trap AS SELECT * FROM #',
+  'CREATE DOMAIN trap AS jsonb DEFAULT #',
+  'CREATE POLICY trap ON people USING (# IS NULL)',
+  "CREATE FUNCTION trap(x jsonb DEFAULT #) RETURNS int LANGUAGE sql AS 'SELECT 1'",
+])('an owner cannot make an administrator erase unawares: %s', async (text) => {
+  await expect(tenants.own.sql(text.replace('#', "themis_erase('people', '1')"))).rejects.toThrow(
+    'cannot use function themis_erase in a stored definition',
+  );
+});
+
+test.for(['VOLATILE', 'STABLE', 'IMMUTABLE'])('nor through a %s function', async (volatility) => {
+  await tenants.own.sql(`CREATE OR REPLACE FUNCTION trap() RETURNS jsonb LANGUAGE sql ${volatility}
+    AS $$ SELECT themis_erase('people', '1', true) $$`);
+  await expectDenied(root, 'SELECT trap()');
+});
+
+test('a key finds the row whose primary key is equal to it', async () => {
+  await root.sql(`CREATE TABLE members (id numeric PRIMARY KEY); INSERT INTO members VALUES (1.50), (2);
+    CREATE TABLE cards () USING document WITH (refers_to = 'member -> members');
+    INSERT INTO cards (member) VALUES ('1.500'), ('2')`);
+  const { json } = await erase(root, '1.5', { collection: 'members', dry_run: true });
+  expect(json.effects).toMatchObject([{ keys: ['1.50'] }, { collection: 'cards', removed: 1 }]);
 });
 
 test('neither an owner nor a browser may erase', async () => {

@@ -33,7 +33,12 @@ export interface ErasureBackup {
   readonly chain: string;
   /** When the present schedule is expected to have removed it. Null if nothing removes it. */
   readonly kept_until: string | null;
+  /** Set if the cluster cannot reach the target, which gets the erasure only with its next `themisdb backup`. */
+  readonly awaits_list?: boolean | undefined;
 }
+
+/** Of a target that the cluster cannot reach, a receipt names this many of the oldest chains. */
+export const downloadedChainsMax = 100;
 
 /** A reader that may have a copy of the erased data. */
 export interface ErasureFollower {

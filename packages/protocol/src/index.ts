@@ -44,7 +44,7 @@ export { isOnePiece, jsonPieces, jsonPiecesOfItems } from './json-pieces.ts';
 export { jsonUnitsLeft } from './json-size.ts';
 export * from './backups.ts';
 export type * from './jobs.ts';
-export type * from './erasure.ts';
+export * from './erasure.ts';
 export type * from './recovery.ts';
 export * from './live.ts';
 export * from './orm-query.ts';

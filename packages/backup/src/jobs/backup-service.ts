@@ -68,6 +68,13 @@ interface RestoreCheckpoint {
   readonly savedIds?: OnlineRestore['savedIds'];
 }
 
+/** A target of `themisdb backup`, as of its latest backup. */
+interface Downloads {
+  readonly target: string;
+  readonly chains: readonly string[];
+}
+
+const downloadTargetsMax = 100;
 /** The longest pause before a scheduled backup that has failed is tried again. */
 const retryMsMax = 5 * 60_000;
 
@@ -76,6 +83,7 @@ export class BackupService {
   readonly pieces: ShardPieces;
   readonly #deps: BackupServiceDeps;
   readonly #store: StoredState<BackupState>;
+  readonly #downloads: StoredState<readonly Downloads[]>;
   readonly #incrementals = new Serial();
   readonly #types: readonly [
     JobType<RequestOf<'backup'>>,
@@ -122,6 +130,7 @@ export class BackupService {
     this.#store = new StoredState(deps.stateStore, 'backups', () => ({
       source: deps.cluster.nodes.clusterUuid ?? this.#newSource(),
     }));
+    this.#downloads = new StoredState<readonly Downloads[]>(deps.stateStore, 'downloads', () => []);
     this.pieces = new ShardPieces({ ...deps, openRepository: (signal) => this.repository(signal) });
     // Without a target, recorded jobs wait for a leader that has one.
     if (deps.openRepository === undefined) return;
@@ -218,32 +227,57 @@ export class BackupService {
         .add(erasures);
   }
 
-  /** Names the chains of this cluster that may have the data of an erased person. */
+  /** Notes the chains that a client has written to a target of its own, so that receipts can name them. */
+  async noteDownloads({ target, chains }: Downloads): Promise<void> {
+    try {
+      await this.#downloads.change((all) =>
+        [...all.filter((each) => each.target !== target), { target, chains }].slice(
+          -downloadTargetsMax,
+        ),
+      );
+    } catch (error) {
+      // A cluster that cannot write must still be backed up.
+      if (!isThemisError(error)) throw error;
+      this.#deps.env.log.write('warn', 'a downloaded backup was not noted', { code: error.code });
+    }
+  }
+
+  /** Names the chains that may have the data of an erased person. */
   async holdersOf(erasure: ListedErasure, signal: AbortSignal): Promise<ErasureBackup[]> {
-    if (this.#deps.openRepository === undefined) return [];
-    const repository = this.repository(signal);
-    const { schedule } = (await this.#store.read()) ?? {};
-    const chains = await Promise.all(
-      (await repository.erasuresOf(await this.source()).chains()).map(async (chain) => {
-        const manifest = await chain.intactManifest();
-        const isScheduled = manifest !== undefined && manifest.isDownloaded !== true;
-        return { chain: chain.name, fromMs: timeOfChain(chain.name), isScheduled };
-      }),
+    const own =
+      this.#deps.openRepository === undefined ? [] : await this.#holdersInTarget(erasure, signal);
+    const downloaded = ((await this.#downloads.read()) ?? []).flatMap(({ target, chains }) =>
+      chains
+        .filter((chain) => timeOfChain(chain) <= timeOfErasure(erasure))
+        .filter((chain) => !own.some((each) => each.chain === chain))
+        .map((chain) => ({ target, chain, kept_until: null, awaits_list: true })),
     );
+    return [...own, ...downloaded];
+  }
+
+  async #holdersInTarget(erasure: ListedErasure, signal: AbortSignal): Promise<ErasureBackup[]> {
+    const repository = this.repository(signal);
+    const list = repository.erasuresOf(await this.source());
+    const { schedule } = (await this.#store.read()) ?? {};
+    const scheduled: string[] = [];
+    for (const chain of await list.chains()) {
+      const manifest = await chain.intactManifest();
+      if (manifest !== undefined && manifest.isDownloaded !== true) scheduled.push(chain.name);
+    }
     // A chain goes with the first full backup after its successor has become older than the retention.
     const keptUntil = (fromMs: number, { keep_ms, full_every_ms }: BackupSchedule): string => {
-      const successor = chains.find((each) => each.isScheduled && each.fromMs > fromMs);
-      const endMs =
-        (successor?.fromMs ?? Math.max(fromMs + full_every_ms, this.#nowMs())) + keep_ms;
+      const successorMs = scheduled.map(timeOfChain).find((each) => each > fromMs);
+      const endMs = (successorMs ?? Math.max(fromMs + full_every_ms, this.#nowMs())) + keep_ms;
       return new Date(Math.max(endMs, this.#nowMs()) + full_every_ms).toISOString();
     };
-    return chains
-      .filter(({ fromMs }) => fromMs <= timeOfErasure(erasure))
-      .map(({ chain, fromMs, isScheduled }) => ({
-        target: repository.target.description,
-        chain,
-        kept_until: schedule !== undefined && isScheduled ? keptUntil(fromMs, schedule) : null,
-      }));
+    return (await list.holdersOf(erasure)).map(({ name }) => ({
+      target: repository.target.description,
+      chain: name,
+      kept_until:
+        schedule !== undefined && scheduled.includes(name)
+          ? keptUntil(timeOfChain(name), schedule)
+          : null,
+    }));
   }
 
   /** Takes an incremental backup now if backups are scheduled, and ignores a failure. */
@@ -446,9 +480,14 @@ export class BackupService {
     if (checkpoint === undefined && request.source === undefined) await this.#mustNotBeAhead(plan);
     const chosen = { timeMs: plan.timeMs, source: plan.source };
     if (checkpoint === undefined) await save(chosen);
-    // The target may lack the latest erasures, and does not list them for another source.
+    // The target may lack the latest erasures, and lists them only for this source and its predecessors.
     const own = await readErasures(this.#deps.database);
     const listed = new Set(plan.erasures.map(({ id }) => id));
+    const source = await this.source();
+    const origin = plan.source === source ? undefined : source;
+    const unlisted = own
+      .filter(({ id }) => !listed.has(id))
+      .map((erasure) => ({ ...forTarget(erasure), origin }));
     const online: OnlineRestore = {
       savedIds: checkpoint?.savedIds,
       saveIds: async (savedIds) => {
@@ -467,7 +506,7 @@ export class BackupService {
     };
     const { count, warnings } = await restore(this.#deps.database, plan.parts, {
       upTo: plan.upTo,
-      erasures: [...plan.erasures, ...own.filter(({ id }) => !listed.has(id)).map(forTarget)],
+      erasures: [...plan.erasures, ...unlisted],
       request: { ...request, to_ms: plan.timeMs },
       online,
       signal,

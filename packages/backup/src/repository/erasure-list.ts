@@ -5,6 +5,10 @@
 //
 // The secret is thus protected like the data that it could reveal, and goes with it. Each of the two files also reveals the loss
 // of the other. Neither is ever changed.
+//
+// A cluster that has taken over from another one, as after a restore or a move of its folder, has a new source. It therefore also adds
+// its erasures to the lists of its predecessors, which are the sources whose backups end before its own begin. A restore ignores
+// such an entry if the predecessor has a later backup after all, because the erasure then belongs to a copy, such as a drill.
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { hasCode } from '@themisdb/base';
@@ -25,6 +29,7 @@ const entrySchema = z.object({
   id: z.string().regex(/^[\da-f]{32}$/),
   namespace: z.string(),
   version: z.string().regex(/^[\da-f]{16}$/),
+  origin: z.string().optional(),
   tables: z.array(
     z.object({
       oid: z.int(),
@@ -43,8 +48,14 @@ const checksumOf = (content: unknown): string =>
     .update(JSON.stringify(content ?? null))
     .digest('hex');
 
-function precedes({ name }: Chain, { version }: { readonly version: string }): boolean {
-  return timeOfChain(name) <= msOfTimestamp(BigInt(`0x${version}`));
+type Dated = Pick<ListedErasure, 'version'>;
+
+function timeOf({ version }: Dated): number {
+  return msOfTimestamp(BigInt(`0x${version}`));
+}
+
+function precedes({ name }: Chain, erasure: Dated): boolean {
+  return timeOfChain(name) <= timeOf(erasure);
 }
 
 /** The list of one source. */
@@ -64,6 +75,16 @@ export class ErasureList {
     this.#keysOf = keysOf;
   }
 
+  /** Lists the chains that may have the rows of an erasure, including unfinished ones. Those of each source are in order. */
+  async holdersOf(erasure: Dated): Promise<Chain[]> {
+    const lists = (await this.#predecessors()).filter(({ endMs }) => endMs < timeOf(erasure));
+    const chains = new Map<string, Chain>();
+    for (const list of [...lists.map((each) => each.list), this])
+      for (const chain of await list.chains())
+        if (precedes(chain, erasure)) chains.set(chain.name, chain);
+    return [...chains.values()];
+  }
+
   /** Lists the chains that may have data of the source, including unfinished ones, oldest first. */
   async chains(): Promise<Chain[]> {
     const chains: Chain[] = [];
@@ -80,6 +101,35 @@ export class ErasureList {
   /** Adds the files that the target lacks. A chain that is still unfinished needs another call. */
   async add(erasures: readonly ListedErasure[]): Promise<void> {
     if (erasures.length === 0) return;
+    await this.#addToChains(erasures);
+    for (const { list, endMs } of await this.#predecessors())
+      await list.#addToChains(
+        erasures
+          .filter((erasure) => endMs < timeOf(erasure))
+          .map((erasure) => ({ ...erasure, origin: this.#source })),
+      );
+  }
+
+  async #predecessors(): Promise<{ list: ErasureList; endMs: number }[]> {
+    const ends = new Map<string, number>();
+    let startMs = Infinity;
+    for (const name of await chainNames(this.#target)) {
+      const chain = await Chain.open(this.#target, name);
+      const manifest = await chain.intactManifest();
+      const source = manifest?.source ?? (await chain.markedSource());
+      if (source === this.#source) startMs = timeOfChain(name);
+      else if (source !== undefined)
+        ends.set(source, Math.max(ends.get(source) ?? 0, manifest?.timeMs ?? timeOfChain(name)));
+    }
+    return [...ends]
+      .filter(([, endMs]) => endMs < startMs)
+      .map(([source, endMs]) => ({
+        list: new ErasureList(this.#target, source, this.#keysOf),
+        endMs,
+      }));
+  }
+
+  async #addToChains(erasures: readonly ListedErasure[]): Promise<void> {
     const listed = new Set(await this.#entryNames());
     for (const chain of await this.chains())
       for (const erasure of erasures.filter((each) => precedes(chain, each))) {
@@ -91,8 +141,12 @@ export class ErasureList {
       }
   }
 
-  /** Reads the erasures that apply to a chain. @throws BACKUP_CORRUPT, FORMAT_UNKNOWN */
-  async of(chain: Chain): Promise<ListedErasure[]> {
+  /**
+   * Reads the erasures that apply to a chain.
+   * @param lastManifests Those of all chains of the source.
+   * @throws BACKUP_CORRUPT, FORMAT_UNKNOWN
+   */
+  async of(chain: Chain, lastManifests: readonly Manifest[]): Promise<ListedErasure[]> {
     const names = await this.#entryNames();
     for (const name of Array.from(chain.erasures, (id) => this.#entryName(id)))
       if (!names.includes(name)) throw this.#unreadable(name, 'is missing');
@@ -101,7 +155,9 @@ export class ErasureList {
     for (const name of names) {
       const entry = await this.#read(name, entrySchema);
       if (name !== this.#entryName(entry.id)) throw this.#unreadable(name, 'is damaged');
-      if (!precedes(chain, entry)) continue;
+      const isOfCopy =
+        entry.origin !== undefined && lastManifests.some(({ timeMs }) => timeMs > timeOf(entry));
+      if (isOfCopy || !precedes(chain, entry)) continue;
       const path = secretName(chain, entry.id);
       if (!chain.erasures.has(entry.id)) throw this.#unreadable(path, 'is missing');
       const { secret, isEncrypted } = await this.#read(path, secretSchema);

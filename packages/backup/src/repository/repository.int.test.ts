@@ -57,6 +57,35 @@ async function partsFor(
   return Promise.all(parts.map(async (part) => Number.parseInt(await text(part()))));
 }
 
+test('the erasures of a successor reach the backups of its predecessor, but those of a drill do not', async () => {
+  const repository = open();
+  const erase = async (source: string, timeMs: number): Promise<number> => {
+    const version = formatTimestamp(timestampOfMs(timeMs));
+    const erasure = {
+      id: version.repeat(2),
+      namespace: 'default',
+      version,
+      hashKey: 'ab',
+      tables: [],
+    };
+    await repository.erasuresOf(source).add([erasure]);
+    return (await repository.erasuresOf(source).holdersOf(erasure)).length;
+  };
+  const originsIn = async (named: string): Promise<unknown[]> =>
+    (await repository.plan({ named })).erasures.map(({ origin }) => origin);
+  const [first] = await writeChain(repository, [1000]);
+  await writeChain(repository, [2000], 'drill');
+  expect(await erase('drill', 2500)).toBe(2);
+  await writeBackup(repository, 3000, first);
+  expect(await erase('drill', 3500)).toBe(1);
+  expect(await originsIn('own')).toEqual([]);
+
+  await writeChain(repository, [4000], 'next');
+  expect(await erase('next', 5000)).toBe(3);
+  expect(await originsIn('own')).toEqual(['next']);
+  expect(await originsIn('next')).toEqual([undefined]);
+});
+
 test('a backup keeps to its rate limit', async () => {
   const repository = new BackupRepository(new FolderTarget(folder), undefined, {
     bytesPerSecond: 1e6,

@@ -13,7 +13,7 @@
 // 1. No file is ever overwritten, so a deposed leader that is still writing cannot damage a backup.
 // 2. The manifests of a chain are numbered without gaps, and each begins at the token where its predecessor
 //    ends. A chain is therefore removed from its last manifest to its first.
-// 3. All manifests of a chain have the same source, and only `list` reads the chains of several (see sources.ts).
+// 3. All manifests of a chain have the same source, and only `list` and `ErasureList` read the chains of several (see sources.ts).
 // 4. Only a chain that is known to be the caller's is ever removed (see prune.ts).
 
 import { randomBytes } from 'node:crypto';
@@ -218,7 +218,7 @@ export class BackupRepository {
     }
     return {
       source,
-      erasures: await this.erasuresOf(source).of(chain),
+      erasures: await this.erasuresOf(source).of(chain, lastManifests),
       parts: manifests.map((manifest) => () => this.#read(manifest, signal)),
       upTo,
       timeMs,
@@ -235,9 +235,9 @@ export class BackupRepository {
     options: VerifyOptions & SourceChoice & { readonly isLatestOnly: boolean },
   ): Promise<number> {
     let count = 0;
-    const { source, chains } = await this.#choose(options);
+    const { source, chains, lastManifests } = await this.#choose(options);
     for (const chain of chains) {
-      await this.erasuresOf(source).of(chain);
+      await this.erasuresOf(source).of(chain, lastManifests);
       await this.#verify(await this.#manifestsOf(chain, undefined), options);
       count += chain.length;
       if (options.isLatestOnly) break;

@@ -23,6 +23,7 @@ import { assert, hasCode, type ValueObject } from '@themisdb/base';
 import type { ListedErasure, OpenDatabase } from '@themisdb/database';
 import {
   policyCommand,
+  shortSource,
   systemNamespace,
   type PolicyDefinition,
   type RestoreRequest,
@@ -217,6 +218,10 @@ class Restore {
     const erasures = (this.#options.erasures ?? []).filter(
       ({ namespace, version }) => namespaces.has(namespace) && version > this.#timeline.start,
     );
+    for (const source of new Set(erasures.flatMap(({ origin }) => origin ?? [])))
+      this.#warnings.push(
+        `the people whom the cluster ${shortSource(source)} has erased were left out of the tables with the same names`,
+      );
     return findErasedRows(this.#timeline, erasures, (sinks) => this.#readParts(sinks));
   }
 

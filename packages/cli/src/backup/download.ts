@@ -1,5 +1,6 @@
 import { hasCode } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
+import { downloadedChainsMax } from '@themisdb/protocol';
 import type { BackupRepository, ListedErasure, Manifest, Origin } from '@themisdb/server/backups';
 import { backupsPath } from './jobs.ts';
 import { Progress } from '../render/progress.ts';
@@ -66,14 +67,17 @@ async function download(
   return manifest;
 }
 
-/** The server does not know this target, so the command keeps its list of erasures. */
+/** The server cannot reach this target, so the command keeps its list of erasures. */
 async function copyErasures(
   { client, repository }: DownloadDeps,
   { source }: Origin,
 ): Promise<void> {
+  const list = repository.erasuresOf(source);
+  const chains = (await list.chains()).slice(0, downloadedChainsMax).map(({ name }) => name);
   const { erasures } = await client.request<{ erasures: ListedErasure[] }>(
-    'GET',
-    `${backupsPath}/erasures`,
+    'PUT',
+    `${backupsPath}/downloads`,
+    { json: { target: repository.target.description, chains } },
   );
-  await repository.erasuresOf(source).add(erasures);
+  await list.add(erasures);
 }

@@ -30,7 +30,7 @@ test(
       out: expect.stringMatching(/people +1 +0 +0\nNothing was removed/),
     });
     expect((await cli.run(['erase', 'people', '1', '--yes'])).out).toMatch(
-      /purged at .* on node 1\n[^]*Signed receipt:\ney/,
+      /purged at .* on node 1\n +still in backup .*backups.*run "themisdb backup"[^]*Signed receipt:\ney/,
     );
     expect((await cli.run(['erasures'])).out).toMatch(/done +people/);
 

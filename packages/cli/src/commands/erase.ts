@@ -94,9 +94,9 @@ function receiptText({ receipt, signed }: SignedReceipt): string {
     ['requested by', receipt.requested_by],
     ['removed at', receipt.erased_at],
     ['purged at', `${receipt.completed_at}, on node ${receipt.nodes.join(', ')}`],
-    ...receipt.backups.map(({ target, chain, kept_until }) => [
+    ...receipt.backups.map(({ target, chain, kept_until, awaits_list }) => [
       'still in backup',
-      `${target}/${chain}, until ${kept_until ?? 'you delete it'}`,
+      `${target}/${chain}, until ${kept_until ?? 'you delete it'}${awaits_list === true ? '; run "themisdb backup" on this target now, or a restore brings the person back' : ''}`,
     ]),
     ...receipt.followers.map(({ kind, name, is_lagging }) => [
       kind,

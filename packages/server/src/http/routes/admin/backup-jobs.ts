@@ -1,5 +1,11 @@
 import { forTarget, readErasures, systemNamespace } from '@themisdb/database';
-import { mustName, themisError, type BackupJob, type BackupJobRequest } from '@themisdb/protocol';
+import {
+  downloadedChainsMax,
+  mustName,
+  themisError,
+  type BackupJob,
+  type BackupJobRequest,
+} from '@themisdb/protocol';
 import { z } from 'zod';
 import { here, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -155,15 +161,25 @@ export const backupJobRoutes: readonly Route[] = [
   }),
   defineRoute({
     ...place,
-    method: 'GET',
-    path: `${path}/erasures`,
-    summary: 'Read the keyed hashes of all erasures, which `themisdb backup` adds to its target.',
+    method: 'PUT',
+    path: `${path}/downloads`,
+    summary:
+      'Report the chains in a target of `themisdb backup`, and get the erasures for its list.',
+    description: 'The receipts of later erasures name these chains.',
+    body: {
+      schema: z.strictObject({
+        target: z.string().min(1).max(1024),
+        chains: z.array(z.string().max(32)).max(downloadedChainsMax),
+      }),
+    },
     responses: {
       200: { description: 'The list.', schema: z.object({ erasures: z.array(z.looseObject({})) }) },
     },
     errors: [],
-    handle: async ({ services }) =>
-      json(200, { erasures: (await readErasures(services.database)).map(forTarget) }),
+    async handle({ services }, { body }) {
+      await services.backups.noteDownloads(body);
+      return json(200, { erasures: (await readErasures(services.database)).map(forTarget) });
+    },
   }),
   defineRoute({
     ...place,

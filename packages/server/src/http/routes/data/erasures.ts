@@ -39,7 +39,14 @@ const receipt = summary
     completed_at: z.string(),
     nodes: z.array(z.int()).meta({ description: 'The nodes that have purged their files.' }),
     backups: z.array(
-      z.object({ target: z.string(), chain: z.string(), kept_until: z.string().nullable() }),
+      z.object({
+        target: z.string(),
+        chain: z.string(),
+        kept_until: z.string().nullable(),
+        awaits_list: z.boolean().optional().meta({
+          description: 'Set if the target gets the erasure only with its next `themisdb backup`.',
+        }),
+      }),
     ),
     followers: z.array(
       z.object({

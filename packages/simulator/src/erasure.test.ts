@@ -1,15 +1,26 @@
 // The erasure of a person, in the history, through faults, and in restores.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { MemoryBackups } from '@themisdb/backup/testing';
 import type { ThemisClient } from '@themisdb/client';
 import type { BackupJob, ErasureReceipt, ErasureStatus, JobSummary } from '@themisdb/protocol';
-import { longTest } from '@themisdb/testing/effort';
-import { expect, test } from 'vitest';
+import { effort, longTest } from '@themisdb/testing/effort';
+import { needs } from '@themisdb/testing/needs';
+import { afterAll, expect, test } from 'vitest';
+import { engineHas } from './servers/erasures.ts';
+import { SqlConnection } from './sql/connection.ts';
 import { withSqlCluster, type SqlCluster } from './testing/sql-cluster.ts';
 import type { SimServer } from './world/sim-server.ts';
 
 const marker = 'q7zk2xw9lp4rv8tn';
 /** The key is personal data too. */
 const ada = `ada-${marker}`;
+
+const folder = mkdtempSync(join(tmpdir(), 'themis-keys-'));
+const encryptionKeys = join(folder, 'keys');
+writeFileSync(encryptionKeys, Buffer.alloc(32, 1).toString('base64'), { mode: 0o600 });
+afterAll(() => rmSync(folder, { recursive: true }));
 
 const schema = `
   CREATE TABLE doctors (id int PRIMARY KEY, name text);
@@ -18,7 +29,8 @@ const schema = `
   CREATE TABLE visits (id int PRIMARY KEY, patient text REFERENCES patients, note text);
   CREATE TABLE findings (id int PRIMARY KEY, visit int REFERENCES visits ON DELETE CASCADE, note text);
   CREATE TABLE letters (id int PRIMARY KEY, mail text REFERENCES patients (mail) ON DELETE CASCADE, note text);
-  CREATE TABLE beds (id int PRIMARY KEY, patient text REFERENCES patients ON DELETE SET NULL, ward text);
+  CREATE TABLE beds (id int PRIMARY KEY, patient text REFERENCES patients ON DELETE SET NULL, ward text,
+    label text GENERATED ALWAYS AS (ward || patient) STORED);
   CREATE TABLE knows () USING edge;
   CREATE TABLE notes () USING document WITH (refers_to = 'patient -> patients');
   CREATE TABLE pulse () USING timeseries WITH (refers_to = 'patient -> patients')`;
@@ -54,60 +66,59 @@ interface Clinic extends SqlCluster {
 function withClinic(body: (clinic: Clinic) => Promise<void>, settings = {}): Promise<void> {
   const { files, repository } = new MemoryBackups();
   const machine = { openBackups: () => repository };
-  return withSqlCluster({ shards: 3, machine, settings }, async (given) => {
-    const { cluster, followers, connect } = given;
-    const client = cluster.client();
-    const connection = await connect(followers[0]!);
-    const sql: Clinic['sql'] = async (text) => (await connection.query(text)).rows;
-    await sql(`${schema}; INSERT INTO doctors VALUES (1, 'House')`);
-    await sql(rowsOf(ada, 1, marker));
-    await sql(rowsOf('bob', 2, 'cough'));
-    await cluster.sleep(1000);
-    expect(await Promise.all(cluster.servers.map(hasMarker))).toEqual([true, true, true]);
-    await body({
-      ...given,
-      client,
-      files,
-      sql,
-      async read({ namespace = 'default', asOf } = {}) {
-        const all: object[][] = [];
-        for (const table of asOf === undefined ? tables : tables.slice(0, -1)) {
-          const json = { query: `FOR row IN ${table} RETURN row`, options: { asOf } };
-          const headers = { 'x-themis-namespace': namespace };
-          all.push(
-            (await client.request<{ results: object[] }>('POST', '/query/aql', { json, headers }))
-              .results,
-          );
-        }
-        return all;
-      },
-      async erase(collection = 'patients', key = ada) {
-        const [[text]] = (await sql(`SELECT themis_erase('${collection}', '${key}')`)) as [
-          [string],
-        ];
-        return JSON.parse(text) as ErasureStatus;
-      },
-      async receiptOf({ id }) {
-        for (; ; await cluster.sleep(500)) {
-          const status = await client.request<ErasureStatus>('GET', `/erasures/${id}`);
-          if (status.state === 'done') return status.receipt;
-        }
-      },
-      async run(route, json = {}) {
-        let job = await client.request<BackupJob>('POST', `/api/admin/backups${route}`, { json });
-        for (; job.state === 'running'; await cluster.sleep(100))
-          job = await client.request<BackupJob>('GET', `/api/admin/backups/jobs/${job.id}`);
-        return job;
-      },
-    });
-  });
+  return withSqlCluster(
+    { shards: 3, machine, settings: { encryptionKeys, ...settings } },
+    async (given) => {
+      const { cluster, followers, connect } = given;
+      const client = cluster.client();
+      const connection = await connect(followers[0]!);
+      const sql: Clinic['sql'] = async (text) => (await connection.query(text)).rows;
+      await sql(`${schema}; INSERT INTO doctors VALUES (1, 'House')`);
+      await sql(rowsOf(ada, 1, marker));
+      await sql(rowsOf('bob', 2, 'cough'));
+      await cluster.sleep(1000);
+      expect(await Promise.all(cluster.servers.map(hasMarker))).toEqual([true, true, true]);
+      await body({
+        ...given,
+        client,
+        files,
+        sql,
+        async read({ namespace = 'default', asOf } = {}) {
+          const all: object[][] = [];
+          for (const table of asOf === undefined ? tables : tables.slice(0, -1)) {
+            const json = { query: `FOR row IN ${table} RETURN row`, options: { asOf } };
+            const headers = { 'x-themis-namespace': namespace };
+            all.push(
+              (await client.request<{ results: object[] }>('POST', '/query/aql', { json, headers }))
+                .results,
+            );
+          }
+          return all;
+        },
+        async erase(collection = 'patients', key = ada) {
+          const [[text]] = (await sql(`SELECT themis_erase('${collection}', '${key}')`)) as [
+            [string],
+          ];
+          return JSON.parse(text) as ErasureStatus;
+        },
+        async receiptOf({ id }) {
+          for (; ; await cluster.sleep(500)) {
+            const status = await client.request<ErasureStatus>('GET', `/erasures/${id}`);
+            if (status.state === 'done') return status.receipt;
+          }
+        },
+        async run(route, json = {}) {
+          let job = await client.request<BackupJob>('POST', `/api/admin/backups${route}`, { json });
+          for (; job.state === 'running'; await cluster.sleep(100))
+            job = await client.request<BackupJob>('GET', `/api/admin/backups/jobs/${job.id}`);
+          return job;
+        },
+      });
+    },
+  );
 }
 
-async function hasMarker({ engine }: SimServer): Promise<boolean> {
-  for await (const batch of engine.scan({}))
-    if (batch.some(({ key, value }) => Buffer.concat([key, value]).includes(marker))) return true;
-  return false;
-}
+const hasMarker = (server: SimServer): Promise<boolean> => engineHas(server, marker);
 
 async function expectPurged({ cluster }: Clinic): Promise<void> {
   expect(await Promise.all(cluster.servers.map(hasMarker))).toEqual([false, false, false]);
@@ -134,7 +145,14 @@ test(
       await sql(`CREATE TABLE trail (line text);
       CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO trail VALUES (OLD.note); RETURN NULL; END $$;
       CREATE TRIGGER keep BEFORE DELETE ON visits FOR EACH ROW EXECUTE FUNCTION keep();
-      CREATE PUBLICATION everything FOR ALL TABLES`);
+      CREATE PUBLICATION everything FOR ALL TABLES;
+      CREATE TABLE vitals () USING timeseries WITH (refers_to = 'patient -> patients', encryption = '{"fields": {"value": []}}');
+      CREATE TABLE reports (patient text REFERENCES patients, body text) WITH (encryption = '{"fields": {"body": []}}');
+      CREATE INDEX ON reports USING gin (to_tsvector('simple', body))`);
+      await sql(`INSERT INTO vitals (time, value, patient) SELECT now(), 37, id FROM patients;
+        INSERT INTO reports SELECT id, 'fever ' || id FROM patients`);
+      const search = "SELECT body FROM reports WHERE to_tsvector('simple', body) @@ 'fever'";
+      expect(await sql(search)).toHaveLength(2);
       await sql("SELECT pg_create_logical_replication_slot('mirror', 'pgoutput')");
       const before = await nowOf(clinic);
       await sql('UPDATE patients SET age = 31');
@@ -180,6 +198,20 @@ test(
         followers: [{ kind: 'feed' }, { kind: 'slot', name: 'mirror', is_lagging: true }],
       });
       await expectPurged(clinic);
+      expect(await sql(search)).toEqual([['fever bob']]);
+      expect(await sql('SELECT patient, value FROM vitals')).toEqual([['bob', '37']]);
+
+      const subscriber = new SqlConnection(clinic.cluster, clinic.leader, 'subscriber');
+      let sent = '';
+      subscriber.onCopyData = (bytes) => void (sent += Buffer.from(bytes).toString());
+      await subscriber.logIn({ replication: 'database' });
+      const streaming = subscriber.query(
+        "START_REPLICATION SLOT mirror LOGICAL 0/0 (proto_version '1', publication_names 'everything')",
+      );
+      await expect(Promise.race([streaming, clinic.cluster.sleep(10_000)])).rejects.toThrow(
+        'can no longer get changes',
+      );
+      expect(sent).not.toContain(marker);
     }),
 );
 
@@ -192,6 +224,7 @@ test(
       await sql('ALTER TABLE visits ALTER note TYPE varchar(50) USING note || 1');
       await sql('TRUNCATE letters');
       await sql("INSERT INTO letters VALUES (2, 'cough@example.org', 'cough')");
+      await sql(`UPDATE patients SET mail = 'new@example.org' WHERE id = '${ada}'`);
       const before = await nowOf(clinic);
       await sql(`DELETE FROM visits WHERE id = 1; DELETE FROM patients WHERE id = '${ada}'`);
 
@@ -218,20 +251,22 @@ test(
       await sql(
         `INSERT INTO visits VALUES (3, '${ada}', 'misfiled'); INSERT INTO findings VALUES (3, 3, 'flu')`,
       );
+      await sql(`INSERT INTO notes (patient, note) VALUES ('["bob", "${ada}"]'::jsonb, 'both')`);
       const before = await nowOf(clinic);
+      await sql(`UPDATE notes SET patient = '["bob"]'::jsonb WHERE note = 'both'`);
       await sql("UPDATE visits SET patient = 'bob' WHERE id = 3");
       await expect(clinic.erase()).rejects.toThrow(/23503 .*another row of patients/);
       await sql('UPDATE patients SET guardian = NULL');
 
       await clinic.receiptOf(await clinic.erase());
-      expectWithoutAda(await read(), [1, 2, 2, 1, 2, 1, 1, 1]);
-      expectWithoutAda(await read({ asOf: before }), [1, 1, 2, 1, 2, 1, 1]);
+      expectWithoutAda(await read(), [1, 2, 2, 1, 2, 1, 2, 1]);
+      expectWithoutAda(await read({ asOf: before }), [1, 1, 2, 1, 2, 1, 2]);
       await expectPurged(clinic);
     }),
 );
 
 test(
-  'an erasure resumes after a failover, and a node that is down delays only the receipt',
+  'an erasure resumes after a failover and a kill, and a node that is down delays only the receipt',
   longTest,
   () =>
     withClinic(async (clinic) => {
@@ -241,11 +276,11 @@ test(
       await cluster.sleep(2000);
       leader.stop('power failure');
       const first = await erasing;
-      await cluster.sleep(30_000);
+      await cluster.sleep(15_000);
       expectWithoutAda(await read({ asOf: before }));
       const second = await clinic.erase('patients', 'bob');
       expect(second.state).toBe('purging');
-      await cluster.sleep(60_000);
+      await cluster.sleep(20_000);
       expect(await client.request('GET', `/erasures/${first.id}`)).toMatchObject({
         state: 'purging',
       });
@@ -255,6 +290,10 @@ test(
       );
 
       leader.start();
+      await cluster.sleep(2000);
+      clinic.followers[1]!.stop('kill');
+      await cluster.sleep(2000);
+      clinic.followers[1]!.start();
       for (const each of [first, second])
         expect((await clinic.receiptOf(each)).nodes).toEqual([1, 2, 3]);
       await expectPurged(clinic);
@@ -318,7 +357,7 @@ test(
 
 test(
   'a restore also leaves out the rows that the history had lost before the erasure',
-  longTest,
+  needs('full effort', effort === 'full'),
   () =>
     withClinic(
       async (clinic) => {
@@ -343,18 +382,21 @@ test(
     ),
 );
 
-test('a backup from before a table got other keys loses the same person', longTest, () =>
-  withClinic(async (clinic) => {
-    const { sql, run } = clinic;
-    await sql(`CREATE TABLE staff (id int PRIMARY KEY, badge int NOT NULL, name text);
+test(
+  'a backup from before a table got other keys loses the same person',
+  needs('full effort', effort === 'full'),
+  () =>
+    withClinic(async (clinic) => {
+      const { sql, run } = clinic;
+      await sql(`CREATE TABLE staff (id int PRIMARY KEY, badge int NOT NULL, name text);
       INSERT INTO staff VALUES (1, 2, 'Eve'), (2, 1, 'Joe')`);
-    await run('', { full: true });
-    await sql('ALTER TABLE staff DROP CONSTRAINT staff_pkey, ADD PRIMARY KEY (badge)');
-    await clinic.erase('staff', '2');
-    await run('/restore', { namespace: 'default', collection: 'staff', as: 'old_staff' });
-    expect(await sql('SELECT name FROM staff UNION ALL SELECT name FROM old_staff')).toEqual([
-      ['Joe'],
-      ['Joe'],
-    ]);
-  }),
+      await run('', { full: true });
+      await sql('ALTER TABLE staff DROP CONSTRAINT staff_pkey, ADD PRIMARY KEY (badge)');
+      await clinic.erase('staff', '2');
+      await run('/restore', { namespace: 'default', collection: 'staff', as: 'old_staff' });
+      expect(await sql('SELECT name FROM staff UNION ALL SELECT name FROM old_staff')).toEqual([
+        ['Joe'],
+        ['Joe'],
+      ]);
+    }),
 );

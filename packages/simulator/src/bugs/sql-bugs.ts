@@ -34,6 +34,7 @@ function under(
     sqlBookings: 0,
     sqlMigrations: 0,
     slowSlicePercent: 0,
+    erase: 0,
   };
   return {
     ...bug(`SQL: ${name}`, ...edits),

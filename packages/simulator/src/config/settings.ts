@@ -51,6 +51,7 @@ const described = {
   depose: 'leaders that are isolated, replaced and then re-elected, per minute',
   stall: 'engine stalls of a leader while another is elected, per minute',
   moveRange: 'token range moves per minute',
+  erase: 'erasures of a person per minute, on complete servers',
   commitFaultPercent: 'two-phase commit steps at which the leader changes or the response is lost',
 
   checkpointKb: 'log volume between checkpoints',
@@ -218,6 +219,7 @@ export function drawSettings(
     processes: 0,
     wholeTables: prng.chance(0.6) ? 1 : 0,
     sqlPlacements: prng.chance(0.6) ? 1 : 0,
+    erase: sometimes(0.1, 6, 20),
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };

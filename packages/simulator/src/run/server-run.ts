@@ -2,6 +2,7 @@ import type { Prng } from '@themisdb/base';
 import type { Settings } from '../config/settings.ts';
 import { transactionWritesMax } from '../sql/loads.ts';
 import { SqlClients } from '../sql/sql-clients.ts';
+import { Erasures } from '../servers/erasures.ts';
 import { ignoreUnavailable, ListClients } from '../servers/list-clients.ts';
 import { NodeProcesses } from '../servers/node-processes.ts';
 import { Operator } from '../servers/operator.ts';
@@ -53,6 +54,8 @@ export class ServerRun {
     await (processes?.start(this.#settings.shards) ?? cluster.start());
     await clients.prepare(cluster.client());
     await sql.prepare();
+    const erasures = this.#settings.erase > 0 ? new Erasures(cluster) : undefined;
+    await erasures?.prepare();
     clients.subscribe();
     for (const server of cluster.servers)
       server.slowSliceShare = this.#settings.slowSlicePercent / 100;
@@ -66,10 +69,13 @@ export class ServerRun {
       processes === undefined
         ? [...this.#faults(), this.#operate(), this.#transfer(), this.#damage()]
         : this.#disturbProcesses(processes);
+    if (erasures !== undefined)
+      work.push(this.#repeat(this.#settings.erase, () => erasures.addAndErase()));
     await Promise.all([...work, ...disturbances, calm]);
     await (processes === undefined ? this.#operator.checkPlacement() : processes.untilReady());
     await clients.check(cluster.client());
     await sql.check();
+    await erasures?.check(processes === undefined ? this.#operator.members : [processes.owner]);
   }
 
   async #operate(): Promise<void> {

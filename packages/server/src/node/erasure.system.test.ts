@@ -113,8 +113,14 @@ test('an erased person is in no response, no file of a node, no standby and no r
   await runJob('', {});
   for (const each of folders) await until(() => filesWith(each, key).length > 0);
   expect(filesWith(standbyData, marker).join()).toContain('MANIFEST');
-  const asOf = Date.now();
-  expect(await contentsOf(node, 'default', asOf)).toContain(marker);
+  // The timestamps of a new leader can be seconds ahead of the clock.
+  let asOf = 0;
+  const past = await until(
+    () => contentsOf(node, 'default', (asOf = Date.now())),
+    (text) => (JSON.parse(text).results[0] as object[][]).every(({ length }) => length === 2),
+    { pauseMs: 200 },
+  );
+  expect(past).toContain(marker);
 
   const { id } = (await send(node, 'POST /erasures', { collection: 'patients', key }))
     .json as ErasureStatus;

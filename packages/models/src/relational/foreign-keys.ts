@@ -71,12 +71,19 @@ export function foreignKeyRule(collection: CollectionInfo, catalog: Catalog): Ru
     // The keys act in the order of their creation.
     .sort((a, b) => oidOfKey(a) - oidOfKey(b));
   if (outgoing.length === 0 && incoming.length === 0) return undefined;
-  const releasesTarget = ({ before, after }: WrittenRow): boolean =>
-    before !== undefined && incoming.some((key) => differAt(key, 'to', before, after));
+  const releasesTarget = ({ before, after }: WrittenRow): boolean => {
+    if (before === undefined) return false;
+    for (const key of incoming) if (differAt(key, 'to', before, after)) return true;
+    return false;
+  };
   const hasTriggers = (): boolean => triggeredTables(collection, catalog).length > 0;
   return {
     kind: 'foreign keys',
-    concerns: (row) => releasesTarget(row) || outgoing.some((key) => needsTarget(key, row)),
+    concerns(row) {
+      if (releasesTarget(row)) return true;
+      for (const key of outgoing) if (needsTarget(key, row)) return true;
+      return false;
+    },
     async unconfirmed(transaction, rows) {
       if (transaction.constraints.modes.skipsForeignKeys === true) return [];
       const open = new Set<StoredRecord>();

@@ -154,8 +154,11 @@ export function compileRules(list: readonly Rule[]): CollectionRules | undefined
     }),
     kinds,
     reads: [...new Set(rules.flatMap(({ reads = [] }) => reads))],
-    concerns: (row) =>
-      rules.some((rule) => rule.afterWrite !== undefined && (rule.concerns?.(row) ?? true)),
+    concerns(row) {
+      for (const rule of rules)
+        if (rule.afterWrite !== undefined && (rule.concerns?.(row) ?? true)) return true;
+      return false;
+    },
     runsCode: kinds.some((kind) => codeKinds.includes(kind)),
     complete: chain(
       rules.filter((rule) => positionOf(rule) < ruleKinds.indexOf('before triggers')),

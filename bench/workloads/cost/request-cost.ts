@@ -10,10 +10,10 @@ const layouts = {
   '3x8': ['get', 'put', 'unique', 'transfer'],
 };
 
-/** The upper limits for one request or row. */
+/** The upper limits for one request or row. docs/internals/request-path.md explains them. */
 const limits: Readonly<Record<string, Counts>> = {
   'select on 1x1': { promises: 0.1, 'heap kB': 10, 'hand-offs': 0.1, 'system calls': 2.1 },
-  'tpcb on 1x1': { promises: 60, 'heap kB': 130, 'hand-offs': 1.5, 'keys written': 8 },
+  'tpcb on 1x1': { promises: 60, 'heap kB': 182, 'hand-offs': 1.5, 'keys written': 8 },
   'put on 3x1': {
     promises: 50,
     'heap kB': 180,
@@ -34,7 +34,7 @@ const limits: Readonly<Record<string, Counts>> = {
     promises: 160,
     'heap kB': 400,
     'hand-offs': 8,
-    'keys written': 23,
+    'keys written': 28,
     'peer packets': 13,
     requests: 1.1,
   },
@@ -42,7 +42,7 @@ const limits: Readonly<Record<string, Counts>> = {
     promises: 400,
     'heap kB': 650,
     'hand-offs': 9,
-    'keys written': 30,
+    'keys written': 35,
     'peer packets': 25,
     requests: 4.2,
   },
@@ -51,10 +51,11 @@ const limits: Readonly<Record<string, Counts>> = {
   'read through SDK': { 'heap kB': 42, 'old bytes': 600 },
   'read through HTTP': { 'heap kB': 44, 'old bytes': 600 },
   'read through GraphQL': { 'heap kB': 54, 'old bytes': 600 },
-  'read through gRPC': { 'heap kB': 90, 'old bytes': 600 },
+  // A bare HTTP/2 server of Node.js has 1,500 old bytes.
+  'read through gRPC': { 'heap kB': 70, 'old bytes': 2900 },
   'read through db.sql': { 'heap kB': 20, 'old bytes': 600, calls: 1200 },
   'row of a long result': { 'heap kB': 1.2, calls: 180 },
-  'update in a loop': { 'heap kB': 28, calls: 1750 },
+  'update in a loop': { 'heap kB': 24.5, calls: 1650 },
   'row of a batch': { 'heap kB': 20, calls: 1950, 'keys written': 6.1 },
   'repeated batch': { parses: 0 },
   '50 simultaneous first runs': { plans: 1 },

@@ -6,7 +6,7 @@ import { databaseEntryName } from '@themisdb/catalog';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ConfigInput } from '../config/config.ts';
 import { open } from '../embedded/open.ts';
-import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
+import { connectSql, copyIn, outcomeOf } from '../testing/postgres-client.ts';
 import { addUsersOfRoles, sendAs } from '../testing/role-matrix.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 import { startTestServer } from '../testing/test-server.ts';
@@ -226,6 +226,12 @@ test('no transaction can go far beyond the disk_limit', async () => {
   expect((await as('owner')('POST /query/aql', { query })).json.error.details.limit).toBe(
     'disk_limit',
   );
+  await owner.query('BEGIN');
+  let outcome = 'ok';
+  for (let id = 1; id <= 200 && outcome === 'ok'; id++)
+    outcome = await copyIn(owner, 'COPY t FROM STDIN', `${id}\t${'x'.repeat(10_000)}\n`);
+  expect(outcome).toBe('53100');
+  await owner.query('ROLLBACK');
   // Open transactions share the allowance.
   await editor.query(`BEGIN; ${wide(1)}`);
   await owner.query('BEGIN');

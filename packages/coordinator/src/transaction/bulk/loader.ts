@@ -269,6 +269,7 @@ export class BulkLoader implements RowLoader {
       throw themisError('WRITE_CONFLICT', {
         message: `the definition of "${shownNameOf(collection)}" was changed during the load; run it again`,
       });
+    this.#options.checkSize?.(this.#bytes);
     const fits = (this.#fits =
       this.#layer === undefined &&
       !rows.hasSpilled &&

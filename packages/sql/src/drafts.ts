@@ -147,8 +147,10 @@ export function editing(
     position,
     run(args, context, drafts) {
       const budget = new EditBudget(context, drafts, position);
-      for (const [i, measure] of measures.entries())
+      for (let i = 0; i < measures.length; i++) {
+        const measure = measures[i];
         if (measure !== undefined) budget.spend(measure(args[i]!, callUnitsMax));
+      }
       return routine(args, budget);
     },
   };

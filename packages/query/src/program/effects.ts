@@ -5,6 +5,7 @@ import {
   type Task,
   type Value,
   andThen,
+  appended,
   assert,
   awaited,
   isArray,
@@ -186,11 +187,12 @@ function* writeEach<Deps extends Pick<ModifyDeps, 'collection'>>(
   deps: Deps,
   run: Execution,
 ): Task<Row[]> {
-  const out: Row[] = [];
-  for (const row of rows) {
+  let out: Row[] = [];
+  for (let i = 0; i < rows.length; i++) {
+    const row = rows[i]!;
     const spilling = run.writer(deps.collection).makeRoom();
     if (spilling !== undefined) yield spilling;
-    if ((yield* write(row, deps, run)) !== undefined) out.push(row);
+    if ((yield* write(row, deps, run)) !== undefined) out = appended(out, row);
     if (rows.length > 1 && endRow(run)) yield run.pause();
   }
   return out;

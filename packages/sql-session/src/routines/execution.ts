@@ -191,7 +191,8 @@ export class RoutineExecution {
 
   get #state() {
     const { session: scope } = this;
-    const [whole, settings] = [this.#transaction.catalog, scope.parameters.values];
+    const whole = this.#transaction.catalog;
+    const settings = scope.parameters.values;
     if (this.#current?.whole === whole && this.#current.settings === settings) return this.#current;
     const transaction = scope.access.authorize(this.#transaction);
     const running = {

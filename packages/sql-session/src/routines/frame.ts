@@ -110,7 +110,8 @@ export class Frame implements Slots {
       isWhole ? target.slot : undefined,
     );
     if (type !== undefined) return this.#put(target, datum.value);
-    if (target.part !== undefined) return yield* this.assign(target, datum);
+    if (target.part !== undefined)
+      return this.#store(target.slot, (yield* this.execution.withPart(target, datum, this)).value);
     // The output parameters of a function have no modifiers, so nothing is unknown about its result.
     const call = sqlTree.nodeAs(soleExpression(sql.parsed.tree), 'FuncCall');
     const isKnown =

@@ -166,8 +166,8 @@ export class Interpreter implements Place {
   }
 
   *#all(statements: readonly Statement[]): Task<Jump> {
-    for (const statement of statements) {
-      this.#statement = statement;
+    for (let i = 0; i < statements.length; i++) {
+      const statement = (this.#statement = statements[i]!);
       const pausing = this.#execution.step();
       if (pausing !== undefined) yield pausing;
       const jump = yield* this.#one(statement);

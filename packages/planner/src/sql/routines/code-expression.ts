@@ -160,9 +160,8 @@ export function compileCodeExpression(
     isVolatile: isVolatile(nodes, [value]),
     readsSnapshot: [...context.routines].some(({ sql }) => sql!.routine!.volatility === 'stable'),
     evaluate(params, clock, evaluation) {
-      const row = hasParameterArray ? [params] : params.slice();
-      row.push(clock);
-      for (const each of constants) row.push(each);
+      const given: readonly Value[] = hasParameterArray ? [params] : params;
+      const row = given.concat([clock], constants);
       return steps.length === 0 ? finish(row, evaluation) : perform(stepwise(row, evaluation));
     },
   };

@@ -44,3 +44,16 @@ test('a read waits for a shard that its node has not heard of yet, but not for e
     expect(await count()).toBe(20);
     await behind.close();
   }));
+
+test('a writer that has only read one shard ends once its leadership is confirmed', () =>
+  withShards(1, 3, async ({ store, stores }) => {
+    const c = await store.createCollection('default', { name: 'c' });
+    const deposed = new Error('the leader was deposed');
+    for (const { participant } of stores.values()) {
+      const read = participant.read.bind(participant);
+      participant.read = (request) => read(request, () => Promise.reject(deposed));
+    }
+    const transaction = store.begin({});
+    await transaction.reader(c).get(idOf(c, 'a'));
+    await expect(transaction.commit()).rejects.toBe(deposed);
+  }));

@@ -82,7 +82,7 @@ export const shardBugs: readonly PlantedBug[] = [
       'the reads of one shard need no leadership check',
       [view, 'if (!joined.isConfirmed) await joined.state!.confirm();', ''],
     ),
-    test: 'server/src/node/cluster/leader-change.test.ts',
+    test: 'coordinator/src/read/outage.test.ts',
   },
   shardBug(distributed, 'the reads of several shards are not validated', [
     view,

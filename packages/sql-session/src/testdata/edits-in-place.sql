@@ -66,3 +66,8 @@ CREATE FUNCTION gaps() RETURNS text LANGUAGE plpgsql AS $$ DECLARE a int[] := '{
 SELECT gaps();
 --> SELECT 1 (gaps 25)
 --> ["{5,2,NULL,NULL,5} {0,2}"]
+CREATE FUNCTION new_arrays() RETURNS text LANGUAGE plpgsql AS $$ DECLARE j jsonb := '{}'; BEGIN j['a'][-3] := '1'; j['b'][-1]['c'] := '2'; BEGIN j['a'][-3] := '0'; EXCEPTION WHEN invalid_parameter_value THEN NULL; END; RETURN j; END $$;
+--> CREATE FUNCTION
+SELECT new_arrays();
+--> SELECT 1 (new_arrays 25)
+--> ["{\"a\": [1], \"b\": [{\"c\": 2}]}"]

@@ -419,8 +419,10 @@ function assign(
   }
   if (!isArray(document)) throw invalidParameter('cannot replace existing key');
   if (!isIndex(step)) throw sqlError('22P02', `path element is not an integer: ${quoted(step)}`);
-  const index = Number(step) + (Number(step) < 0 ? document.length : 0);
-  if (index < 0) throw invalidParameter(`path element is out of range: ${step}`);
+  const counted = Number(step) + (Number(step) < 0 ? document.length : 0);
+  if (counted < 0 && found !== undefined)
+    throw invalidParameter(`path element is out of range: ${step}`);
+  const index = Math.max(0, counted);
   const padding = Math.max(0, index - document.length);
   spend(context, 4 * padding);
   context.charge(8 * padding);

@@ -29,6 +29,7 @@ import { growthOf, mustAggregate, aggregatesOf } from './grouping/aggregate-code
 import { makeAnalysis } from './analysis/analyse.ts';
 import { type Chain, openResults, rowByRow } from './chain.ts';
 import { makeCountCollect, makeCollect } from './grouping/collect.ts';
+import { withLateConditions } from './joins/late-conditions.ts';
 import { firstMatchOf, makeFirstOfEach } from './joins/subquery-join.ts';
 import { inputOf, takesStates } from './scans/bucket-scan.ts';
 import { makeCount } from './scans/count.ts';
@@ -238,13 +239,10 @@ class Lowering implements LoweringTools {
   }
 
   #lowerSubqueryBody(node: SubqueryNode): Pick<SubqueryDeps, 'chain' | 'position'> {
-    const match = firstMatchOf(node);
+    const body = withLateConditions(node.body);
+    const match = firstMatchOf({ ...node, body });
     if (match === undefined) {
-      const chain = this.chain(
-        node.body,
-        node.isJoinable === true,
-        node.determinedBy !== undefined,
-      );
+      const chain = this.chain(body, node.isJoinable === true, node.determinedBy !== undefined);
       return { chain, position: undefined };
     }
     const { filters, scan, limit, last, isSemi } = match;
@@ -403,7 +401,9 @@ class Lowering implements LoweringTools {
     const { id: nodeId, variable, bodies, keys, recursion } = node;
     const register = this.layout.declare(variable);
     const working = recursion && this.layout.declare(recursion.working);
-    const chains = bodies.map((body) => this.chain(body, isConsumed && recursion === undefined));
+    const chains = bodies.map((body) =>
+      this.chain(withLateConditions(body), isConsumed && recursion === undefined),
+    );
     const [initial, step] = chains as [Chain, Chain];
     const key = this.maybe(recursion?.key);
     const build =

@@ -147,6 +147,33 @@ test('a subquery for each row changes to a set, whatever a LIMIT has promised', 
   }),
 );
 
+test.each([1, 3])(
+  'a correlated subquery does not fail for rows that it would never read, on %i shards',
+  (shards) =>
+    withCountingSql(shards, async ({ sql }) => {
+      await sql.rows(
+        'CREATE TABLE notes (id int PRIMARY KEY)',
+        'CREATE TABLE facts (id int PRIMARY KEY, note int, value text)',
+        'INSERT INTO notes SELECT generate_series(1, 300)',
+        "INSERT INTO facts SELECT i, i, CASE WHEN i <= 300 THEN i::text ELSE 'x' END FROM generate_series(1, 310) i",
+        'CREATE INDEX ON facts (note)',
+      );
+      const matches = (column: string): string =>
+        `FROM facts WHERE ${column} = n.id AND value::int > 297`;
+      for (const text of [
+        `SELECT sum((SELECT note ${matches('id')})) FROM notes n`,
+        `SELECT sum((SELECT id ${matches('note')})) FROM notes n`,
+        `SELECT sum((SELECT max(id) ${matches('note')} AND id > 3)) FROM notes n`,
+        `SELECT sum(f.id) FROM notes n, LATERAL (SELECT id ${matches('note')} ORDER BY value LIMIT 1) f`,
+      ]) {
+        await withThresholds({ programRowsMax: 0, lookedUpRowsMin: 10 }, async () => {
+          expect.soft((await sql.rows(`EXPLAIN ${text}`)).join(), text).toContain('Hash Cond');
+          expect.soft(await sql.rows(text), text).toEqual(['897']);
+        });
+      }
+    }),
+);
+
 test('EXISTS under OR has the same result if its keys do not fit into memory', async () => {
   const text = `SELECT count(*), sum(id) FROM notes n
     WHERE author = 8 OR EXISTS (SELECT FROM replies WHERE author < 50 AND id = n.rank)`;

@@ -1,8 +1,17 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  fstatSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { open, type FileHandle } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { KvEngine } from '@themisdb/kv';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { redactManifest } from './manifest-format.ts';
 import { openRocksDB } from './rocksdb-engine.ts';
 
@@ -78,16 +87,54 @@ test('a purge waits for a scan that keeps the replaced files', async () => {
   expect(kindsWithMarker()).toEqual([]);
 });
 
+const manifestPath = (): string => join(path, readFileSync(join(path, 'CURRENT'), 'latin1').trim());
+
+/** Leaves the folder as a failure in the middle of overwriting the manifest does. */
+async function tearManifest(): Promise<void> {
+  const torn = readFileSync(manifestPath());
+  const { bytes } = await redactManifest(Buffer.from(torn), () => Promise.resolve());
+  bytes.copy(torn, 0, 0, 4096);
+  writeFileSync(manifestPath(), torn, { flag: 'r+' });
+  writeFileSync(`${manifestPath()}.redo`, bytes);
+}
+
 test('a manifest that a crash has left half overwritten is completed', async () => {
   await engine.compact({ gte: Uint8Array.of() });
-  const keys = await keysAfterRestart(async () => {
-    const manifest = join(path, readFileSync(join(path, 'CURRENT'), 'latin1').trim());
-    const torn = readFileSync(manifest);
-    const { bytes } = await redactManifest(Buffer.from(torn), () => Promise.resolve());
-    bytes.copy(torn, 0, 0, 4096);
-    writeFileSync(manifest, torn);
-    writeFileSync(`${manifest}.redo`, bytes);
-  });
-  expect(keys).toBe('a,z');
+  expect(await keysAfterRestart(tearManifest)).toBe('a,z');
   expect(readdirSync(path).join()).not.toContain('redo');
+});
+
+test('a purge completes one that has failed, and does without a deleted log', async () => {
+  await engine.compact({ gte: Uint8Array.of() });
+  await tearManifest();
+  rmSync(join(path, 'LOG'));
+  await engine.purge!(signal);
+  expect(kindsWithMarker()).toEqual([]);
+  expect(await keysAfterRestart()).toBe('a,z');
+});
+
+test('the edits that have deleted files are durable before their keys are given up', async () => {
+  const handle = await open(manifestPath());
+  const sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync');
+  onTestFinished(() => sync.mockRestore());
+  await handle.close();
+  const synced: number[] = [];
+  sync.mockImplementation(function (this: FileHandle) {
+    synced.push(fstatSync(this.fd).ino);
+    return Promise.resolve();
+  });
+  await engine.purge!(signal);
+  expect(synced[0]).toBe(statSync(manifestPath()).ino);
+});
+
+test('purges between concurrent flushes and compactions lose no key', async () => {
+  const keys = Array.from({ length: 30 }, (_, n) => `k${100 + n}`);
+  const write = async (): Promise<void> => {
+    for (const key of keys) await put(Buffer.from(key));
+  };
+  const purge = async (): Promise<void> => {
+    for (let n = 0; n < 3; n++) await engine.purge!(signal);
+  };
+  await Promise.all([write(), purge(), purge()]);
+  expect(await keysAfterRestart()).toBe(`a,${keys.join()},z`);
 });

@@ -195,7 +195,11 @@ export {
   typeDefinedBy,
   typeEntryNamed,
 } from './sql/user-types.ts';
-export { identityFunction, sequenceStateFunction } from './sql/expressions/bind-call.ts';
+export {
+  identityFunction,
+  sequenceStateFunction,
+  storedCallSuffix,
+} from './sql/expressions/bind-call.ts';
 export { viewSettingFunction } from './sql/view-setting.ts';
 export { defaultText, nextvalText } from './sql/writes/write-target.ts';
 export * as sqlTree from './sql/tree.ts';

@@ -27,6 +27,7 @@ import {
   rowLsnSpan,
 } from '../replication/slots.ts';
 import { databaseOf } from './databases.ts';
+import { defineAdministrative } from './functions/administrative.ts';
 import { define, defineAwaited, scopeOf } from './functions/define-function.ts';
 import type { Relation } from './names/relations.ts';
 import type { SessionCatalog } from './session-catalog.ts';
@@ -275,7 +276,7 @@ export function defineReplicationFunctions(): void {
   define<[string, string]>('pg_wal_lsn_diff', '(text, text) → numeric', ([a, b]) =>
     types.numeric.input(String(parseLsn(a) - parseLsn(b)), utcContext),
   );
-  defineAwaited<[string, string]>(
+  defineAdministrative<[string, string]>(
     'pg_create_logical_replication_slot',
     '(name, name) → text',
     async ([name, plugin], catalog) => {
@@ -289,11 +290,10 @@ export function defineReplicationFunctions(): void {
     },
     { isLasting: true },
   );
-  defineAwaited<[string]>(
+  defineAdministrative<[string]>(
     'pg_drop_replication_slot',
     '(name) → void',
     async ([name], catalog) => {
-      catalog.roles.mustRunTrustedCode();
       mustReplicate(catalog.session);
       await beforeChangingSlot(catalog);
       await changeSlot(catalog.session, name, scopeOf(catalog).backendPid, () => undefined);
@@ -301,7 +301,7 @@ export function defineReplicationFunctions(): void {
     },
     { isLasting: true },
   );
-  defineAwaited<[string]>('subscription_status', '(name) → jsonb', ([name], catalog) =>
+  defineAdministrative<[string]>('subscription_status', '(name) → jsonb', ([name], catalog) =>
     subscriptionStatus(name, catalog),
   );
 }

@@ -307,10 +307,9 @@ export class SessionRoles implements SettingsGuard {
    * use those that reach beyond the database. @throws 42501
    */
   mustRunTrustedCode(): void {
-    const { privileges } = this;
     for (const routine of this.routines) {
-      const owner = privileges.definerOf(routine);
-      if (owner === this.loginName || privileges.hasSuperuserRole(this.inquired(owner))) continue;
+      if (this.trustsOwnerOf(routine)) continue;
+      const owner = this.privileges.definerOf(routine);
       throw sqlError(
         '42501',
         `permission denied for function ${routine.sql!.routine!.name} to use the administrative rights of its caller`,
@@ -319,6 +318,18 @@ export class SessionRoles implements SettingsGuard {
         },
       );
     }
+  }
+
+  /** Whether the code of an object may use the administrative rights of this session. */
+  trustsOwnerOf(object: Owned): boolean {
+    const owner = this.privileges.definerOf(object);
+    return owner === this.loginName || this.privileges.hasSuperuserRole(this.inquired(owner));
+  }
+
+  /** Whether the current role owns an object itself, and does not merely manage it. */
+  isOwnerOf(object: Owned): boolean {
+    const owner = this.privileges.definerOf(object);
+    return owner !== bootstrapRole && this.shown(owner) === this.nameOf(this.current);
   }
 
   /** The owner of an object as the system tables have it. */

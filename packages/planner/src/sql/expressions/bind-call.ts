@@ -59,8 +59,8 @@ export interface ResolvedCall {
   readonly isOfSession: boolean;
 }
 
-/** No definition, such as a default or a view, may call it, because an administrator would then run it unawares. */
-const directOnlyFunction = 'themis_erase';
+/** Ends the name of a variant of a session's function, which stored definitions call in its place. */
+export const storedCallSuffix = ':stored';
 
 /** Chooses the overload of a function for its arguments. @throws 42883, 42725 */
 export function resolveCall(
@@ -75,11 +75,6 @@ export function resolveCall(
   const routine = overloadFor(name, given, (each) =>
     resolveFunction(name, each, functions, location),
   );
-  if (name === directOnlyFunction && context.schema.isDefinition === true)
-    throw sqlError('0A000', `cannot use function ${name} in a stored definition`, {
-      hint: 'Call it in a statement, or in a function whose body is a string.',
-      location,
-    });
   const operands = given.map((operand, i) => coerce(operand, routine.parameterTypes[i]!, context));
   if (routine.volatility !== 'immutable' && functions.some((each) => each.name === name))
     context.sessionCalls.add(name);
@@ -262,7 +257,12 @@ export function bindFuncCall(
       location,
     );
   }
-  const resolved = resolveOrCast(name, operands, call, site);
+  const variant = name + storedCallSuffix;
+  const called =
+    (call as MarkedCall).isStored === true && site.context.schema.awaitedFunctions.has(variant)
+      ? variant
+      : name;
+  const resolved = resolveOrCast(called, operands, call, site);
   if (!('routine' in resolved)) return resolved;
   const misplaced = call.agg_star
     ? `${name}(*)`
@@ -277,7 +277,7 @@ export function bindFuncCall(
     });
   if (onSet !== undefined && resolved.routine.kind === 'set')
     return onSet(invokeCall(resolved, site.context), resolved.routine.columnName);
-  return { ...finishCall(name, resolved, site, location), location };
+  return { ...finishCall(called, resolved, site, location), location };
 }
 
 /** Returns undefined if the call may mean a built-in function. */

@@ -2,10 +2,11 @@ import type { Value } from '@themisdb/base';
 import { describeErasure, erasePerson, previewErasure } from '@themisdb/database';
 import { sqlError, types, utcContext } from '@themisdb/sql';
 import type { SessionCatalog } from '../session-catalog.ts';
-import { defineAwaited, scopeOf } from './define-function.ts';
+import { defineAdministrative } from './administrative.ts';
+import { scopeOf } from './define-function.ts';
 
 export function defineErasureFunctions(): void {
-  defineAwaited<[string, string, boolean?]>(
+  defineAdministrative<[string, string, boolean?]>(
     'themis_erase',
     '(text, text, bool?) → jsonb',
     async ([collection, key, isDryRun = false], catalog) => {
@@ -24,7 +25,7 @@ export function defineErasureFunctions(): void {
     },
     { needs: 'session', isLasting: true },
   );
-  defineAwaited<[string]>(
+  defineAdministrative<[string]>(
     'themis_erasure',
     '(text) → jsonb',
     async ([id], catalog) => jsonbOf(await describeErasure(catalog.session, id)),
@@ -32,9 +33,8 @@ export function defineErasureFunctions(): void {
   );
 }
 
-/** An erasure commits on its own, so it could wait for the locks of its caller. A function of another user must not borrow the caller's permission for it. */
+/** An erasure commits on its own, so it could wait for the locks of its caller. */
 function sessionOf(catalog: SessionCatalog): SessionCatalog['session'] {
-  catalog.roles.mustRunTrustedCode();
   const { isExplicit, locks } = scopeOf(catalog).block;
   if (isExplicit || locks !== undefined || catalog.session.isInClientTransaction)
     throw sqlError('25001', 'an erasure cannot run inside a transaction block');

@@ -39,6 +39,7 @@ import { watchFixedSettings } from '../fixed-settings.ts';
 import type { SqlScope } from '../scope.ts';
 import { mustExecuteBuiltIn } from '../revocable-functions.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
+import { defineAdministrative } from './administrative.ts';
 import { define, defineAwaited, definitions, scopeOf } from './define-function.ts';
 import { defineCatalogFunctions } from './catalog-functions.ts';
 import { definePrivilegeFunctions } from './privileges.ts';
@@ -454,7 +455,7 @@ for (const [signal, signature] of [
   ['cancel', '(int4) → bool'],
   ['terminate', '(int4, int8?) → bool'],
 ] as const)
-  defineAwaited<[number]>(
+  defineAdministrative<[number]>(
     `pg_${signal}_backend`,
     signature,
     async ([pid], catalog) => {

@@ -4,10 +4,11 @@ import { defaultTokenSeconds } from '@themisdb/protocol';
 import { types, unsupported, utcContext } from '@themisdb/sql';
 import type { Value } from '@themisdb/base';
 import type { SessionCatalog } from '../session-catalog.ts';
-import { defineAwaited, scopeOf } from './define-function.ts';
+import { defineAdministrative } from './administrative.ts';
+import { scopeOf } from './define-function.ts';
 
 export function defineTokenFunctions(): void {
-  defineAwaited<[string, Value, number?, Value?]>(
+  defineAdministrative<[string, Value, number?, Value?]>(
     'themis_token',
     '(text, jsonb, int4?, jsonb?) → text',
     ([role, claims, lifeSeconds = defaultTokenSeconds, queries], catalog) =>
@@ -19,7 +20,7 @@ export function defineTokenFunctions(): void {
       }),
     { needs: 'session' },
   );
-  defineAwaited(
+  defineAdministrative(
     'themis_rotate_token_key',
     '() → void',
     async (_, catalog) => {
@@ -39,8 +40,7 @@ export function defineTokenFunctions(): void {
   );
 }
 
-function issuerOf({ roles, session }: SessionCatalog): TokenIssuer {
-  roles.mustRunTrustedCode();
+function issuerOf({ session }: SessionCatalog): TokenIssuer {
   const { tokens } = session.database.privileges.directory;
   if (tokens !== undefined) return tokens;
   throw unsupported('a token of this database', 'Open it with open(), or start a server.');

@@ -184,7 +184,7 @@ describe.each(protocols)('%# $name', ({ name, connect }) => {
     });
     expect(await audit('DATA_READ')).toMatchObject([
       entry(/^SELECT \S{1,2} FROM t$/i),
-      { request: 'GET /entity/t/a' },
+      { request: 'GET /entity/t/{key}' },
     ]);
     expect(await audit('DATA_WRITTEN')).toMatchObject([
       entry(/^INSERT INTO t [^4]*$/i),

@@ -198,9 +198,14 @@ function factsOf({
     ...('certificate' in principal ? { certificate: principal.certificate } : {}),
     address: transport.address,
     ...relayOf(transport),
-    request: `${method} ${path}`,
+    request: `${method} ${withoutKey(path)}`,
     request_id: requestId,
   };
+}
+
+/** A key can be personal data, which no erasure could take out of the audit log. A URN has only its hash. */
+function withoutKey(path: string): string {
+  return path.replace(/^(\/entit(?:y|ies)\/(?!urn(?::|%3a))[^/:%]*)[/:%].*/i, '$1/{key}');
 }
 
 const operationEvents = {

@@ -207,7 +207,7 @@ export {
   mustKeepNumbersIn,
 } from './import/rounded-numbers.ts';
 export { describeErasure, erasePerson, listErasures, previewErasure } from './erasure/erase.ts';
-export { tablesWithPast } from './erasure/find-person.ts';
+export { objectsWithPast } from './erasure/find-person.ts';
 export {
   changeErasureRecord,
   erasuresInState,

@@ -7,6 +7,7 @@ export {
   type Manifest,
   type Origin,
   type ListedErasure,
+  type Predecessor,
 } from '@themisdb/backup/repository';
 export { scavengeBuffers, tuneGarbageCollector } from './env/tune-gc.ts';
 export { openRepository } from './node/open-repository.ts';

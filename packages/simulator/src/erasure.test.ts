@@ -87,10 +87,12 @@ function withClinic(body: (clinic: Clinic) => Promise<void>, settings = {}): Pro
           const all: object[][] = [];
           for (const table of asOf === undefined ? tables : tables.slice(0, -1)) {
             const json = { query: `FOR row IN ${table} RETURN row`, options: { asOf } };
-            const headers = { 'x-themis-namespace': namespace };
             all.push(
-              (await client.request<{ results: object[] }>('POST', '/query/aql', { json, headers }))
-                .results,
+              (
+                await cluster
+                  .client({ namespace })
+                  .request<{ results: object[] }>('POST', '/query/aql', { json })
+              ).results,
             );
           }
           return all;
@@ -306,12 +308,17 @@ test(
   () =>
     withClinic(async (clinic) => {
       const { sql, read, run, files } = clinic;
+      await sql(`CREATE MATERIALIZED VIEW copied AS SELECT note FROM findings;
+        CREATE MATERIALIZED VIEW gone AS SELECT id FROM patients;
+        CREATE MATERIALIZED VIEW staff AS SELECT name FROM doctors`);
       await run('', { full: true });
       await sql(
         `UPDATE visits SET note = note || '!'; INSERT INTO pulse (time, value, patient) VALUES (now() - interval '1s', 1, '${ada}')`,
       );
       const before = await nowOf(clinic);
       await run('');
+      await sql('REFRESH MATERIALIZED VIEW copied; DROP MATERIALIZED VIEW gone');
+      await sql('REFRESH MATERIALIZED VIEW copied WITH NO DATA');
       await sql('ALTER TABLE patients RENAME TO people');
       await sql('ALTER TABLE people ALTER age TYPE text');
       for (const name of ['notes', 'pulse'])
@@ -321,12 +328,22 @@ test(
       );
       const { backups } = await clinic.receiptOf(await clinic.erase('people'));
       expect(backups).toEqual([{ target: 'memory', chain: expect.any(String), kept_until: null }]);
-      await sql('ALTER TABLE people RENAME TO patients');
+      await sql('ALTER TABLE people RENAME TO patients; REFRESH MATERIALIZED VIEW copied');
 
       expect(
         await run('/restore', { namespace: 'default', as: 'earlier', to_ms: before }),
       ).toMatchObject({ state: 'done' });
       expectWithoutAda(await read({ namespace: 'earlier' }));
+      const rowsOfView = async (namespace: string, view: string): Promise<unknown[]> => {
+        const json = { query: `FOR row IN ${view} RETURN 1` };
+        return (
+          await clinic.cluster
+            .client({ namespace })
+            .request<{ results: unknown[] }>('POST', '/query/aql', { json })
+        ).results;
+      };
+      await expect(rowsOfView('earlier', 'copied')).rejects.toThrow('before its REFRESH');
+      expect(await rowsOfView('earlier', 'staff')).toHaveLength(1);
       await expectPurged(clinic);
 
       await sql(`INSERT INTO patients (id, age) VALUES ('${ada}', 'anew')`);
@@ -335,6 +352,7 @@ test(
       const [patients, ...others] = await read({ namespace: 'later' });
       expect(patients).toContainEqual(expect.objectContaining({ id: ada, age: 'anew' }));
       expectWithoutAda(others, withoutAda.slice(1));
+      expect(await rowsOfView('later', 'copied')).toHaveLength(1);
 
       const [name, bytes] = [...files].find(([file]) => file.endsWith('.erasure'))!;
       expect(Buffer.from(bytes).includes(marker)).toBe(false);

@@ -14,3 +14,7 @@ ERASURE_ID=$(jq -r '.erasures[0].id' erasures.json)
 export ERASURE_ID
 run 2
 grep -q "$(awk '{ print $NF }' "$out")" erasures.json
+
+sql <<<'INSERT INTO patients VALUES (4711), (4712); CREATE MATERIALIZED VIEW visit_counts AS SELECT id FROM patients'
+while read -r statement; do sql <<<"$statement"; done <"$page/sql2"
+prints '^1$' aql 'RETURN COUNT(FOR v IN visit_counts RETURN 1)' -n nord

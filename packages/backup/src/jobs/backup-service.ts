@@ -29,6 +29,7 @@ import {
 } from '@themisdb/protocol';
 import { partialBackupText } from '../format/format.ts';
 import { timeOfChain } from '../repository/chain.ts';
+import type { ErasureList, Predecessor } from '../repository/erasure-list.ts';
 import type { Manifest } from '../repository/manifest.ts';
 import { type RestorePlan, type BackupRepository } from '../repository/repository.ts';
 import type { SourceChoice } from '../repository/sources.ts';
@@ -40,6 +41,7 @@ import {
   withIncrementalBackup,
   type BackupState,
 } from './backup-state.ts';
+import { readPredecessors } from './predecessors.ts';
 import { ShardPieces } from './shard-pieces.ts';
 import { takeFull, takeIncremental, type BackupDeps } from './take-backup.ts';
 import { restore, type OnlineRestore } from '../restore/restore.ts';
@@ -157,7 +159,7 @@ export class BackupService {
       const message = 'the data folder is a copy, so further backups get a new source';
       this.#deps.env.log.write('warn', message, { previous: state.source });
       const { schedule, scheduledMs } = state;
-      return { source: this.#newSource(), folder, schedule, scheduledMs };
+      return { ...succeeded(state, this.#newSource()), folder, schedule, scheduledMs };
     });
     return source;
   }
@@ -222,9 +224,18 @@ export class BackupService {
   /** Adds erasures to the list in the target, if there is one. */
   async listErasures(erasures: readonly ListedErasure[], signal: AbortSignal): Promise<void> {
     if (this.#deps.openRepository !== undefined)
-      await this.repository(signal)
-        .erasuresOf(await this.source())
-        .add(erasures);
+      await (await this.#erasureList(signal)).add(erasures);
+  }
+
+  async #erasureList(signal: AbortSignal): Promise<ErasureList> {
+    return this.repository(signal).erasuresOf(await this.source(), await this.predecessors());
+  }
+
+  /** Lists the sources from which this cluster has its data, including its own former ones. */
+  async predecessors(): Promise<Predecessor[]> {
+    const { formerSources = [] } = await this.#store.change((same) => same);
+    const former = formerSources.map((source) => ({ source, sinceMs: 0 }));
+    return [...former, ...(await readPredecessors(this.#deps.database))];
   }
 
   /** Notes the chains that a client has written to a target of its own, so that receipts can name them. */
@@ -257,7 +268,7 @@ export class BackupService {
 
   async #holdersInTarget(erasure: ListedErasure, signal: AbortSignal): Promise<ErasureBackup[]> {
     const repository = this.repository(signal);
-    const list = repository.erasuresOf(await this.source());
+    const list = await this.#erasureList(signal);
     const { schedule } = (await this.#store.read()) ?? {};
     const scheduled: string[] = [];
     for (const chain of await list.chains()) {
@@ -357,7 +368,7 @@ export class BackupService {
   async leaveSource(previous: string): Promise<string> {
     const fresh = this.#newSource();
     const { source } = await this.#store.change((state) =>
-      state.source === previous ? { ...state, source: fresh } : state,
+      state.source === previous ? { ...state, ...succeeded(state, fresh) } : state,
     );
     const message =
       'the newest backup belongs to another history, so further backups get a new source';
@@ -482,10 +493,18 @@ export class BackupService {
     if (checkpoint === undefined) await save(chosen);
     // The target may lack the latest erasures, and lists them only for this source and its predecessors.
     const own = await readErasures(this.#deps.database);
-    const listed = new Set(plan.erasures.map(({ id }) => id));
     const source = await this.source();
     const origin = plan.source === source ? undefined : source;
-    const unlisted = own
+    const shared =
+      origin === undefined
+        ? own
+        : await (await this.#erasureList(signal)).sharedWith(plan.source, own);
+    // This cluster is running, so no other one has taken over from it.
+    const planned = plan.erasures.filter(
+      (each) => origin !== undefined || each.origin === undefined,
+    );
+    const listed = new Set(planned.map(({ id }) => id));
+    const unlisted = shared
       .filter(({ id }) => !listed.has(id))
       .map((erasure) => ({ ...forTarget(erasure), origin }));
     const online: OnlineRestore = {
@@ -506,13 +525,23 @@ export class BackupService {
     };
     const { count, warnings } = await restore(this.#deps.database, plan.parts, {
       upTo: plan.upTo,
-      erasures: [...plan.erasures, ...unlisted],
+      erasures: [...planned, ...unlisted],
+      predecessor: origin === undefined ? undefined : plan.source,
       request: { ...request, to_ms: plan.timeMs },
       online,
       signal,
       onProgress: (done) => report({ phase: 'copying', done, total: plan.count }),
     });
-    return { result: { count, time_ms: plan.timeMs }, warnings };
+    const skipped = own.filter(
+      (each) => !shared.includes(each) && (request.namespace ?? each.namespace) === each.namespace,
+    );
+    const notes =
+      skipped.length === 0
+        ? []
+        : [
+            `${skipped.length} erasures of this cluster were not applied, because their rows had not come from that source; repeat them if it has the same people`,
+          ];
+    return { result: { count, time_ms: plan.timeMs }, warnings: [...notes, ...warnings] };
   }
 
   /** A backup of this source that the cluster has not taken comes from a copy of its disks, and shows another history. */
@@ -539,4 +568,11 @@ export class BackupService {
   #nowMs(): number {
     return Math.floor(this.#deps.env.clock.nowMs());
   }
+}
+
+function succeeded(
+  { source: previous, formerSources = [] }: BackupState,
+  source: string,
+): Pick<BackupState, 'source' | 'formerSources'> {
+  return { source, formerSources: [...formerSources, previous] };
 }

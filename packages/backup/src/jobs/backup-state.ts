@@ -7,6 +7,8 @@ import { isInFuture } from '../repository/rewinds.ts';
 export interface BackupState {
   /** The identity of the cluster, until `leaveSource` replaces it. A cluster continues and removes only the chains that carry it, and restores others only on request. */
   readonly source: string;
+  /** The identities that it had earlier. */
+  readonly formerSources?: readonly string[] | undefined;
   /** For a single server: the identity of the folder that has this source. */
   readonly folder?: string | undefined;
   readonly schedule?: BackupSchedule | undefined;

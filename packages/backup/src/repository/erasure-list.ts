@@ -2,13 +2,14 @@
 //
 //   erasures/<source>-<id>.erasure                   the keyed hashes of the rows
 //   20261226T074000.123Z-1f3a9c/<id>.erased          their secret, in each chain that began before the erasure
+//   erasures/<source>-<hash>.predecessor             a source from which that one has its data
 //
-// The secret is thus protected like the data that it could reveal, and goes with it. Each of the two files also reveals the loss
+// The secret is thus protected like the data that it could reveal, and goes with it. Each of the first two files also reveals the loss
 // of the other. Neither is ever changed.
 //
-// A cluster that has taken over from another one, as after a restore or a move of its folder, has a new source. It therefore also adds
-// its erasures to the lists of its predecessors, which are the sources whose backups end before its own begin. A restore ignores
-// such an entry if the predecessor has a later backup after all, because the erasure then belongs to a copy, such as a drill.
+// A cluster that has its data from another one, by a restore, as a standby or by a move of its folder, has a new source. It
+// therefore also adds its erasures to the lists of those predecessors, and of theirs, if their backups end before its own begin. A restore
+// ignores such an entry if the predecessor has a later backup after all, because the erasure then belongs to a copy, such as a drill.
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { hasCode } from '@themisdb/base';
@@ -23,6 +24,7 @@ import { tryJson, type Manifest } from './manifest.ts';
 
 const folder = 'erasures';
 const listFormat = 1;
+const linkSuffix = '.predecessor';
 
 const hashes = z.array(z.string()).optional();
 const entrySchema = z.object({
@@ -40,6 +42,11 @@ const entrySchema = z.object({
     }),
   ),
 });
+const predecessorSchema = z.object({
+  source: z.string(),
+  namespace: z.string().optional(),
+  sinceMs: z.number(),
+});
 const secretSchema = z.object({ secret: z.hex(), isEncrypted: z.boolean() });
 const envelope = z.object({ format: z.int(), content: z.unknown(), sha256: z.string() });
 
@@ -48,7 +55,19 @@ const checksumOf = (content: unknown): string =>
     .update(JSON.stringify(content ?? null))
     .digest('hex');
 
+/** A source whose data a cluster has had since some time: all of it, or that of one namespace. */
+export interface Predecessor {
+  readonly source: string;
+  readonly namespace?: string | undefined;
+  readonly sinceMs: number;
+}
+
 type Dated = Pick<ListedErasure, 'version'>;
+type Scoped = Pick<ListedErasure, 'version' | 'namespace'>;
+
+function covers({ namespace, sinceMs }: Predecessor, erasure: Scoped): boolean {
+  return sinceMs <= timeOf(erasure) && (namespace ?? erasure.namespace) === erasure.namespace;
+}
 
 function timeOf({ version }: Dated): number {
   return msOfTimestamp(BigInt(`0x${version}`));
@@ -63,21 +82,24 @@ export class ErasureList {
   readonly #target: BackupTarget;
   readonly #source: string;
   readonly #keysOf: (manifest: Manifest) => Promise<BackupKeys | undefined>;
+  readonly #predecessors: readonly Predecessor[];
 
   /** @param keysOf Returns the keys of a chain, or throws BACKUP_KEY_MISMATCH. */
   constructor(
     target: BackupTarget,
     source: string,
     keysOf: (manifest: Manifest) => Promise<BackupKeys | undefined>,
+    predecessors: readonly Predecessor[] = [],
   ) {
     this.#target = target;
     this.#source = source;
     this.#keysOf = keysOf;
+    this.#predecessors = predecessors;
   }
 
   /** Lists the chains that may have the rows of an erasure, including unfinished ones. Those of each source are in order. */
-  async holdersOf(erasure: Dated): Promise<Chain[]> {
-    const lists = (await this.#predecessors()).filter(({ endMs }) => endMs < timeOf(erasure));
+  async holdersOf(erasure: Scoped): Promise<Chain[]> {
+    const lists = (await this.#superseded()).filter(({ gets }) => gets(erasure));
     const chains = new Map<string, Chain>();
     for (const list of [...lists.map((each) => each.list), this])
       for (const chain of await list.chains())
@@ -100,20 +122,51 @@ export class ErasureList {
 
   /** Adds the files that the target lacks. A chain that is still unfinished needs another call. */
   async add(erasures: readonly ListedErasure[]): Promise<void> {
+    for (const link of this.#predecessors) {
+      const name = this.#linkName(link);
+      if (!(await this.#namesOf(this.#source, linkSuffix)).includes(name))
+        await this.#write(name, link);
+    }
     if (erasures.length === 0) return;
     await this.#addToChains(erasures);
-    for (const { list, endMs } of await this.#predecessors())
+    for (const { list, gets } of await this.#superseded())
       await list.#addToChains(
-        erasures
-          .filter((erasure) => endMs < timeOf(erasure))
-          .map((erasure) => ({ ...erasure, origin: this.#source })),
+        erasures.filter(gets).map((erasure) => ({ ...erasure, origin: this.#source })),
       );
   }
 
-  async #predecessors(): Promise<{ list: ErasureList; endMs: number }[]> {
+  /** Keeps the erasures whose people are those of another source too. */
+  async sharedWith<Erasure extends Scoped>(
+    source: string,
+    erasures: readonly Erasure[],
+  ): Promise<Erasure[]> {
+    const links = (await this.#lineage()).filter((each) => each.source === source);
+    return erasures.filter((erasure) => links.some((link) => covers(link, erasure)));
+  }
+
+  /** Lists the predecessors, and theirs in turn. */
+  async #lineage(): Promise<Predecessor[]> {
+    const links = new Map<string, Predecessor>();
+    const add = (link: Predecessor): void => {
+      if (link.source !== this.#source) links.set(this.#linkName(link), link);
+    };
+    for (const link of this.#predecessors) add(link);
+    for (const { source, namespace, sinceMs } of links.values())
+      for (const name of await this.#namesOf(source, linkSuffix)) {
+        const earlier = await this.#read(name, predecessorSchema);
+        const common = namespace ?? earlier.namespace;
+        if ((earlier.namespace ?? common) === common)
+          add({ source: earlier.source, namespace: common, sinceMs });
+      }
+    return [...links.values()];
+  }
+
+  /** Lists the predecessors whose backups end before those of this source begin, and tells which erasures each gets. */
+  async #superseded(): Promise<{ list: ErasureList; gets: (erasure: Scoped) => boolean }[]> {
+    const links = await this.#lineage();
     const ends = new Map<string, number>();
     let startMs = Infinity;
-    for (const name of await chainNames(this.#target)) {
+    for (const name of links.length === 0 ? [] : await chainNames(this.#target)) {
       const chain = await Chain.open(this.#target, name);
       const manifest = await chain.intactManifest();
       const source = manifest?.source ?? (await chain.markedSource());
@@ -125,7 +178,9 @@ export class ErasureList {
       .filter(([, endMs]) => endMs < startMs)
       .map(([source, endMs]) => ({
         list: new ErasureList(this.#target, source, this.#keysOf),
-        endMs,
+        gets: (erasure) =>
+          endMs < timeOf(erasure) &&
+          links.some((link) => link.source === source && covers(link, erasure)),
       }));
   }
 
@@ -186,10 +241,18 @@ export class ErasureList {
     return `${folder}/${this.#source}-${id}.erasure`;
   }
 
-  async #entryNames(): Promise<string[]> {
+  #linkName({ source, namespace, sinceMs }: Predecessor): string {
+    return `${folder}/${this.#source}-${checksumOf([source, namespace, sinceMs]).slice(0, 32)}${linkSuffix}`;
+  }
+
+  #entryNames(): Promise<string[]> {
+    return this.#namesOf(this.#source, '.erasure');
+  }
+
+  async #namesOf(source: string, suffix: string): Promise<string[]> {
     const { files } = await this.#target.list(folder);
     return [...files.keys()]
-      .filter((file) => file.startsWith(`${this.#source}-`) && file.endsWith('.erasure'))
+      .filter((file) => file.startsWith(`${source}-`) && file.endsWith(suffix))
       .map((file) => `${folder}/${file}`);
   }
 

@@ -10,6 +10,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { FolderTarget } from '../targets/folder-target.ts';
 import { manifestName } from './backup-writer.ts';
 import type { Manifest } from './manifest.ts';
+import type { Predecessor } from './erasure-list.ts';
 import { BackupRepository } from './repository.ts';
 import type { SourceChoice } from './sources.ts';
 import type { BackupHead } from '../format/format.ts';
@@ -57,8 +58,15 @@ async function partsFor(
   return Promise.all(parts.map(async (part) => Number.parseInt(await text(part()))));
 }
 
-test('the erasures of a successor reach the backups of its predecessor, but those of a drill do not', async () => {
+test('the erasures of a successor reach the backups of its predecessors, but those of a drill or a stranger do not', async () => {
   const repository = open();
+  const predecessors: Record<string, Predecessor[]> = {
+    drill: [{ source: 'own', sinceMs: 1500 }],
+    next: [{ source: 'own', sinceMs: 3800 }],
+    last: [{ source: 'next', sinceMs: 5500 }],
+    tenant: [{ source: 'last', namespace: 'other', sinceMs: 0 }],
+    importer: [{ source: 'own', sinceMs: 9000 }],
+  };
   const erase = async (source: string, timeMs: number): Promise<number> => {
     const version = formatTimestamp(timestampOfMs(timeMs));
     const erasure = {
@@ -68,8 +76,9 @@ test('the erasures of a successor reach the backups of its predecessor, but thos
       hashKey: 'ab',
       tables: [],
     };
-    await repository.erasuresOf(source).add([erasure]);
-    return (await repository.erasuresOf(source).holdersOf(erasure)).length;
+    const list = repository.erasuresOf(source, predecessors[source]);
+    await list.add([erasure]);
+    return (await list.holdersOf(erasure)).length;
   };
   const originsIn = async (named: string): Promise<unknown[]> =>
     (await repository.plan({ named })).erasures.map(({ origin }) => origin);
@@ -81,9 +90,15 @@ test('the erasures of a successor reach the backups of its predecessor, but thos
   expect(await originsIn('own')).toEqual([]);
 
   await writeChain(repository, [4000], 'next');
-  expect(await erase('next', 5000)).toBe(3);
+  expect(await erase('next', 5000)).toBe(2);
   expect(await originsIn('own')).toEqual(['next']);
   expect(await originsIn('next')).toEqual([undefined]);
+  expect(await originsIn('drill')).toEqual([undefined, undefined]);
+
+  expect(await erase('last', 6000)).toBe(2);
+  for (const [n, source] of ['stranger', 'tenant', 'importer'].entries())
+    expect(await erase(source, 7000 + n)).toBe(0);
+  expect((await originsIn('own')).toSorted()).toEqual(['last', 'next']);
 });
 
 test('a backup keeps to its rate limit', async () => {

@@ -24,7 +24,7 @@ import { damagedFile, type BackupTarget } from '../targets/target.ts';
 import { BackupKeys, unencrypted, type FileProtection } from './backup-keys.ts';
 import { BackupWriter, manifestName, timeOfHead, type WriterSettings } from './backup-writer.ts';
 import { Chain, chainNames, markSource, timeOfChain } from './chain.ts';
-import { ErasureList } from './erasure-list.ts';
+import { ErasureList, type Predecessor } from './erasure-list.ts';
 import { checkedBytes, readFile } from './files.ts';
 import {
   chainFormat,
@@ -245,8 +245,8 @@ export class BackupRepository {
     return count;
   }
 
-  erasuresOf(source: string): ErasureList {
-    return new ErasureList(this.target, source, (manifest) => this.#keysOf(manifest));
+  erasuresOf(source: string, predecessors?: readonly Predecessor[]): ErasureList {
+    return new ErasureList(this.target, source, (manifest) => this.#keysOf(manifest), predecessors);
   }
 
   /** See `pruneChains`. */

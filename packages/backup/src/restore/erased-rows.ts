@@ -30,6 +30,8 @@ export class ErasedRows implements RowSink {
   readonly #history: CollectionHistory;
   /** In a pass: the rows whose latest version goes, by their keys. */
   readonly #found = new Map<string, { readonly row: Row; readonly cause: Cause }>();
+  /** Whether a pass has found that the collection is a materialized view whose rows go. */
+  isEmptied = false;
 
   constructor(traces: Traces, table: Table, history: CollectionHistory) {
     this.#traces = traces;
@@ -43,7 +45,12 @@ export class ErasedRows implements RowSink {
 
   /** Whether a pass has to read the collection. */
   get isFollowed(): boolean {
-    return this.isConcerned && this.#traces.references.to(this.#table).length > 0;
+    if (!this.isConcerned) return false;
+    return this.#isView ? !this.isEmptied : this.#traces.references.to(this.#table).length > 0;
+  }
+
+  get #isView(): boolean {
+    return sqlKindOf(this.#table) === 'materialized view';
   }
 
   /** Returns what remains of a version of a document. */
@@ -95,8 +102,22 @@ export class ErasedRows implements RowSink {
     const [row, key] = [rowIn(document), document['_key'] as string];
     const { cause } = this.#traces.judge(this.#table, row, version);
     if (cause === undefined) this.#found.delete(key);
+    else if (this.#isView) this.isEmptied = true;
     else this.#found.set(key, { row, cause });
   }
+}
+
+/** Names the tables of other clusters' erasures that a backup lacks. Only their names could identify them there. */
+export function missingTables(timeline: Timeline, erasures: readonly ListedErasure[]): Set<string> {
+  const present = new Set(
+    timeline.collections.map(({ last }) => `${last.namespace}/${last.spec.name}`),
+  );
+  return new Set(
+    erasures
+      .filter(({ origin }) => origin !== undefined)
+      .flatMap(({ namespace, tables }) => tables.map(({ name }) => `${namespace}/${name}`))
+      .filter((name) => !present.has(name)),
+  );
 }
 
 /**
@@ -110,9 +131,7 @@ export async function findErasedRows(
 ): Promise<Map<number, ErasedRows>> {
   const all: [number, ErasedRows][] = [];
   for (const namespace of new Set(erasures.map((each) => each.namespace))) {
-    const histories = timeline.collections.filter(
-      ({ last }) => last.namespace === namespace && sqlKindOf(last.spec) === 'table',
-    );
+    const histories = timeline.collections.filter(({ last }) => last.namespace === namespace);
     const tables = histories.map(({ last: { id, spec } }) => ({
       ...spec,
       oid: spec.oid ?? -id,

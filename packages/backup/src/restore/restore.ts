@@ -43,7 +43,8 @@ import {
   type EncryptionSpec,
 } from '@themisdb/catalog';
 import type { BackedUpIndex } from '../format/format.ts';
-import { findErasedRows, type ErasedRows } from './erased-rows.ts';
+import { notePredecessor } from '../jobs/predecessors.ts';
+import { findErasedRows, missingTables, type ErasedRows } from './erased-rows.ts';
 import { PartReader, readHead, type Part, type RowSink } from './part-reader.ts';
 import {
   checkCompleteness,
@@ -63,6 +64,8 @@ export interface RestoreOptions {
   readonly upTo?: string | undefined;
   /** The people to leave out. */
   readonly erasures?: readonly ListedErasure[] | undefined;
+  /** The source of the backup, if it is another cluster. Later erasures then apply to its backups too. */
+  readonly predecessor?: string | undefined;
   /** Default: the whole backup. */
   readonly request?: RestoreRequest | undefined;
   /** Set for a database that is in use. Otherwise, users and encrypted attributes are copied as they are. */
@@ -127,7 +130,7 @@ class Restore {
   }
 
   async run(): Promise<Restored> {
-    const { request = {}, online } = this.#options;
+    const { request = {}, online, predecessor } = this.#options;
     let policies: readonly PolicyDefinition[] = [];
     for (const part of this.#parts) {
       const head = await readHead(part);
@@ -152,9 +155,15 @@ class Restore {
     await this.#placeNamespaces();
     const isIdle = selected.length === 0 && this.#replaced === undefined;
     let ids = isIdle ? [] : await this.#publishedIds();
-    if (ids === undefined)
-      ids = await this.#createCollections(selected, await this.#findErased(selected));
-    else await this.#readParts();
+    if (ids === undefined) {
+      const erased = await this.#findErased(selected);
+      const remaining = selected.map((each) =>
+        erased.get(each.id)?.isEmptied === true ? this.#unpopulated(each) : each,
+      );
+      ids = await this.#createCollections(remaining, erased);
+    } else await this.#readParts();
+    if (predecessor !== undefined && (request.collection ?? request.as) === undefined)
+      await notePredecessor(this.#database, predecessor, request.namespace);
     if (this.#replaced !== undefined)
       await dropOtherNamed(this.#database.store, this.#replaced, this.#timeline.named);
     await this.#createNamed();
@@ -222,7 +231,20 @@ class Restore {
       this.#warnings.push(
         `the people whom the cluster ${shortSource(source)} has erased were left out of the tables with the same names`,
       );
+    for (const name of missingTables(this.#timeline, erasures))
+      this.#warnings.push(
+        `another cluster has erased a person from ${name}, which this backup lacks; if that table was renamed, erase the person again`,
+      );
     return findErasedRows(this.#timeline, erasures, (sinks) => this.#readParts(sinks));
+  }
+
+  #unpopulated(view: Selected): Selected {
+    const { spec } = view;
+    this.#warnings.push(
+      `the materialized view ${shownNameOf(spec)} may have had data of an erased person, and is empty; refresh it`,
+    );
+    const sql = { ...spec.sql!, view: { ...spec.sql!.view!, isUnpopulated: true } };
+    return { ...view, spec: { ...spec, sql: sql as typeof spec.sql } };
   }
 
   /** Performs steps 2 to 5. */

@@ -36,7 +36,7 @@ class Side {
       database: db.open,
       stateStore,
       connect: () => ({
-        id: () => this.other.service.id(),
+        identify: async () => ({ id: await this.other.service.id() }),
         poll: (id, after) => this.other.service.poll(id, after),
         demote: (id, successor) =>
           this.other.isDown

@@ -22,6 +22,7 @@ import {
   type TransactionSchema,
 } from '@themisdb/storage';
 import type { BackupHead } from '../format/format.ts';
+import { notePredecessor } from '../jobs/predecessors.ts';
 import { unvalidatedKeys } from '../restore/foreign-keys.ts';
 import { readHead } from '../restore/part-reader.ts';
 import {
@@ -60,7 +61,8 @@ export type IdlePosition = Pick<Position, 'token' | 'timeMs'>;
 
 /** The methods of the primary's `StandbyService` that a standby calls. */
 export interface Primary {
-  id(): Promise<string>;
+  /** Returns its id, and the source of its backups. */
+  identify(): Promise<{ readonly id: string; readonly source?: string | undefined }>;
   part(request: PartRequest): AsyncIterable<Uint8Array>;
   poll(primary: string, after: string): Promise<IdlePosition | undefined>;
   demote(primary: string, successor?: string): Promise<void>;
@@ -81,6 +83,14 @@ const gatherMs = 100;
 const switchoverLagMsMax = 10_000;
 
 const refused = (message: string): Error => themisError('BAD_REQUEST', { message });
+
+function mustBeEmpty(catalog: Catalog): void {
+  const [first] = dataOf(catalog);
+  if (first !== undefined)
+    throw themisError('COLLECTION_EXISTS', {
+      message: `this cluster has data, such as ${first.namespace}/${shownNameOf(first)}, which a standby would replace; export what the primary lacks, and add --discard-data`,
+    });
+}
 
 function dataOf(catalog: Catalog): CollectionInfo[] {
   return catalog
@@ -274,19 +284,19 @@ export class StandbyService implements JobType<number> {
   /** Makes this cluster a standby, or gives it a new address or key for the same primary. */
   async follow(address: PrimaryAddress, discardsData: boolean, signal: AbortSignal): Promise<void> {
     const { database, connect } = this.#deps;
-    const primary = { ...address, id: await connect(address, signal).id() };
+    const { id, source } = await connect(address, signal).identify();
+    const primary = { ...address, id };
     if (primary.id === (await this.id()))
       throw refused(`${address.urls[0]} is this cluster; give the URL of the primary with --of`);
     const save = (transaction: Transaction): Promise<void> =>
       writeState(transaction, 'primary', primary);
     if ((await this.state()).primary?.id === primary.id && !discardsData)
-      return void (await runTransaction(database.store, {}, save));
-    const [first] = dataOf(database.store.catalog());
-    if (first !== undefined && !discardsData)
-      throw themisError('COLLECTION_EXISTS', {
-        message: `this cluster has data, such as ${first.namespace}/${shownNameOf(first)}, which a standby would replace; export what the primary lacks, and add --discard-data`,
-      });
-    await this.#become('standby', save);
+      await runTransaction(database.store, {}, save);
+    else {
+      if (!discardsData) mustBeEmpty(database.store.catalog());
+      await this.#become('standby', save);
+    }
+    if (source !== undefined) await notePredecessor(database, source);
   }
 
   /**

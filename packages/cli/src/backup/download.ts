@@ -1,7 +1,13 @@
 import { hasCode } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
 import { downloadedChainsMax } from '@themisdb/protocol';
-import type { BackupRepository, ListedErasure, Manifest, Origin } from '@themisdb/server/backups';
+import type {
+  BackupRepository,
+  ListedErasure,
+  Predecessor,
+  Manifest,
+  Origin,
+} from '@themisdb/server/backups';
 import { backupsPath } from './jobs.ts';
 import { Progress } from '../render/progress.ts';
 import { progressSink, type Terminal } from '../terminal.ts';
@@ -72,12 +78,14 @@ async function copyErasures(
   { client, repository }: DownloadDeps,
   { source }: Origin,
 ): Promise<void> {
-  const list = repository.erasuresOf(source);
-  const chains = (await list.chains()).slice(0, downloadedChainsMax).map(({ name }) => name);
-  const { erasures } = await client.request<{ erasures: ListedErasure[] }>(
-    'PUT',
-    `${backupsPath}/downloads`,
-    { json: { target: repository.target.description, chains } },
-  );
-  await list.add(erasures);
+  const chains = (await repository.erasuresOf(source).chains())
+    .slice(0, downloadedChainsMax)
+    .map(({ name }) => name);
+  const { erasures, predecessors } = await client.request<{
+    erasures: ListedErasure[];
+    predecessors: Predecessor[];
+  }>('PUT', `${backupsPath}/downloads`, {
+    json: { target: repository.target.description, chains },
+  });
+  await repository.erasuresOf(source, predecessors).add(erasures);
 }

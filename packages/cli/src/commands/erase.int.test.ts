@@ -1,9 +1,16 @@
-import { chmodSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { open } from '@themisdb/server';
-import { longTest } from '@themisdb/testing/effort';
+import { effort, longTest } from '@themisdb/testing/effort';
+import { needs } from '@themisdb/testing/needs';
 import { expect, onTestFinished, test } from 'vitest';
-import { startTestCli } from '../testing/cli.ts';
+import { startTestCli, type TestCli } from '../testing/cli.ts';
+
+async function peopleIn(data: string): Promise<unknown> {
+  const db = await open(data);
+  onTestFinished(() => db.close());
+  return (await db.sql('TABLE people')).rows;
+}
 
 test(
   'erase prints a receipt, and the next backup gives its target the list',
@@ -27,7 +34,9 @@ test(
     );
     expect(await cli.run(['erase', 'people', '1', '--dry-run'])).toMatchObject({
       err: '',
-      out: expect.stringMatching(/people +1 +0 +0\nNothing was removed/),
+      out: expect.stringMatching(
+        /people +1 +0 +0\n +warning: .*primary key.*\nNothing was removed/,
+      ),
     });
     expect((await cli.run(['erase', 'people', '1', '--yes'])).out).toMatch(
       /purged at .* on node 1\n +still in backup .*backups.*run "themisdb backup"[^]*Signed receipt:\ney/,
@@ -39,8 +48,51 @@ test(
     expect(
       await cli.run(['restore', target, '--data', data, '--to', before, ...secret]),
     ).toMatchObject({ code: 0 });
-    const db = await open(data);
-    onTestFinished(() => db.close());
-    expect((await db.sql('TABLE people')).rows).toEqual([{ id: 2 }]);
+    expect(await peopleIn(data)).toEqual([{ id: 2 }]);
+  },
+);
+
+test(
+  'the erasures of a restored cluster reach the backups of its original, and those of a stranger do not',
+  needs('full effort', effort === 'full'),
+  async () => {
+    const original = await startTestCli();
+    onTestFinished(() => original.stop());
+    const [target, data] = [join(original.folder, 'backups'), join(original.folder, 'data')];
+    const create =
+      'CREATE TABLE people (id int PRIMARY KEY);\nINSERT INTO people VALUES (1), (2);\n';
+    const run = async (cli: TestCli, ...args: string[]): Promise<string> => {
+      const { code, out, err } = await cli.run(args);
+      expect(code, err).toBe(0);
+      return out + err;
+    };
+    await original.run(['shell'], create);
+    await run(original, 'backup', target);
+    const [chain] = readdirSync(target);
+    const source = /[\da-f]{32}/.exec(readFileSync(join(target, chain!, 'source'), 'utf8'))![0];
+    await run(original, 'restore', target, '--data', data);
+
+    const successor = await startTestCli({ engine: 'rocksdb', data });
+    const stranger = await startTestCli({ 'backup-target': target });
+    onTestFinished(() => successor.stop());
+    onTestFinished(() => stranger.stop());
+    await stranger.run(['shell'], create);
+    await Promise.all([
+      run(stranger, 'erase', 'people', '2', '--yes'),
+      run(successor, 'erase', 'people', '1', '--yes'),
+    ]);
+    await run(successor, 'backup', target);
+    const again = join(original.folder, 'again');
+    await run(original, 'restore', target, '--data', again, '--source', source);
+    expect(await peopleIn(again)).toEqual([{ id: 2 }]);
+
+    expect(
+      await run(stranger, 'restore', '--namespace', 'default', '--as', 'copy', '--source', source),
+    ).toContain('were not applied');
+    const { out } = await stranger.run(
+      ['shell', '--namespace', 'copy'],
+      'SELECT sum(id) + 100 FROM people;\n',
+    );
+    expect(out).toContain('102');
   },
 );

@@ -135,6 +135,7 @@ async function restoreIntoFolder(
     {
       upTo: plan?.upTo,
       erasures: plan?.erasures,
+      predecessor: plan?.source,
       shards: flags.shards,
       partial: flags.partial,
       onProgress: (done) => progress.update(done, plan && Math.min(1, done / (plan.count || 1))),

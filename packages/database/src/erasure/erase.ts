@@ -11,7 +11,6 @@
 import { isThemisError, objectFrom, toHex } from '@themisdb/base';
 import {
   erasuresCollection,
-  isTemporary,
   mustBePrimary,
   shownNameOf,
   sqlKindOf,
@@ -40,6 +39,7 @@ import { ensureSystemCollection } from '../collections/system-collection.ts';
 import { mustCatalogEntry } from '../lookup/must-collection.ts';
 import { checkKey } from '../lookup/reference.ts';
 import { onLeaders, type Session } from '../session/session.ts';
+import { whileEmpty } from './derived-views.ts';
 import { PersonSearch } from './find-person.ts';
 import { keyedHash } from './keyed-hash.ts';
 import {
@@ -49,6 +49,7 @@ import {
   summaryOf,
   type Erasure,
 } from './records.ts';
+import { isPermanentTable } from './traces.ts';
 
 export interface ErasureRequest {
   readonly collection: string;
@@ -178,7 +179,7 @@ function subjectOf(
       },
     );
   const subject = mustCatalogEntry(catalog, namespace, collection);
-  if (sqlKindOf(subject) === 'table' && !isTemporary(subject.name)) return subject;
+  if (isPermanentTable(subject)) return subject;
   throw themisError('BAD_REQUEST', {
     message: `${shownNameOf(subject)} is not a permanent table; erase the row of the table that has the data`,
   });
@@ -208,8 +209,10 @@ function removing<Result>(
     await search.run(request.key);
     await mustSeeAll(session, authorized, search, subject);
     if (search.refusal !== undefined) throw search.refusal;
-    await write(transaction, search);
-    const result = await end(search, transaction, subject);
+    const result = await whileEmpty(session, search.views, async () => {
+      await write(transaction, search);
+      return await end(search, transaction, subject);
+    });
     transaction.rollback();
     return result;
   });
@@ -285,7 +288,6 @@ function previewOf(
     }))
     .filter(({ removed, already_deleted, cleared }) => removed + already_deleted + cleared > 0);
   const all = database.store.catalog().collections(namespace);
-  const views = all.filter((each) => sqlKindOf(each) === 'materialized view');
   const unlinked = all.filter(
     (each) =>
       each.columns === undefined &&
@@ -298,7 +300,10 @@ function previewOf(
   const warnings = [
     ...(effects.length === 0 ? ['neither the data nor its history has a row with this key'] : []),
     ...naming('these collections declare no reference, and were not searched', unlinked),
-    ...naming('these materialized views keep their copies of rows', views),
+    // An update of a primary key leaves nothing that links the old row to the new one.
+    ...(subject.sql?.primaryKey === undefined
+      ? []
+      : ['if the primary key of this row was ever updated, erase its former values too']),
   ];
   return { namespace, collection: shownNameOf(subject), effects, warnings };
 }

@@ -3,13 +3,7 @@
 // 1. Look up the present rows that refer to the rows found so far.
 // 2. Scan the history for rows that referred to them when they were deleted.
 import type { TimeSlice } from '@themisdb/base';
-import {
-  isTemporary,
-  shownNameOf,
-  sqlKindOf,
-  type Catalog,
-  type CollectionInfo,
-} from '@themisdb/catalog';
+import { shownNameOf, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import {
   findReferring,
   findRows,
@@ -17,10 +11,12 @@ import {
   rowWithKey,
   type Reference,
   type Row,
+  type Table,
 } from '@themisdb/models';
 import { looksLikeUrn, themisError, type Uuid } from '@themisdb/protocol';
 import type { CatalogView, Store, StoredRecord, Transaction } from '@themisdb/storage';
-import { clearedBy, setsColumns, Traces, type Cause } from './traces.ts';
+import { viewsDerivedFrom } from './derived-views.ts';
+import { clearedBy, isPermanentTable, setsColumns, Traces, type Cause } from './traces.ts';
 
 /** The marks of an erasure must fit into one document. */
 const erasedRowsMax = 50_000;
@@ -46,15 +42,13 @@ export interface SearchDeps {
   readonly hashKey: string;
 }
 
-/** Lists the present collections of a namespace that have rows, and then the dropped ones, newest first. */
-export function tablesWithPast(catalog: Catalog, namespace: string): CollectionInfo[] {
+/** Lists the present collections of a namespace, and then the dropped ones, newest first. */
+export function objectsWithPast(catalog: Catalog, namespace: string): CollectionInfo[] {
   const dropped = (catalog as CatalogView).dropped
     .map(({ info }) => info)
     .filter((info) => info.namespace === namespace)
     .sort((a, b) => b.id - a.id);
-  return [...catalog.collections(namespace), ...dropped].filter(
-    (table) => sqlKindOf(table) === 'table' && !isTemporary(table.name),
-  );
+  return [...catalog.collections(namespace), ...dropped];
 }
 
 export class PersonSearch {
@@ -62,6 +56,8 @@ export class PersonSearch {
   readonly cause: Cause;
   /** By the present form of each table, or else the last. */
   readonly effects: Map<CollectionInfo, TableEffect> = new Map();
+  /** The materialized views that may have data of the person. */
+  readonly views: readonly Table[];
   readonly #deps: SearchDeps;
   readonly #subject: CollectionInfo;
   readonly #tables: readonly CollectionInfo[];
@@ -77,13 +73,17 @@ export class PersonSearch {
     const { namespace } = subject;
     this.#deps = deps;
     this.#subject = subject;
-    this.#tables = tablesWithPast(transaction.catalog, namespace);
+    const objects = objectsWithPast(transaction.catalog, namespace);
+    this.#tables = objects.filter(isPermanentTable);
     this.traces = new Traces(this.#tables, [
       { id: '', namespace, version: latest, hashKey, tables: [] },
     ]);
     const { references } = this.traces;
     const family = references.leavesOf(references.lineOf(subject).at(-1)!);
     this.cause = { version: latest, subjects: new Set(family.map(({ oid }) => oid)) };
+    this.views = viewsDerivedFrom(this.cause.subjects, references, objects).filter((view) =>
+      this.#isPresent(view),
+    );
   }
 
   /** The first reason to refuse the erasure. It must not reach a caller from whom a policy hides the rows. */

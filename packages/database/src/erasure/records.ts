@@ -35,6 +35,8 @@ interface Kinds {
   erasure_key: string;
   /** By the name of each standby: the time up to which it is known to have the changes of this cluster. */
   standby_positions: number;
+  /** See `notePredecessor` in `@themisdb/backup`. */
+  predecessors: { readonly source: string; readonly namespace?: string | undefined };
 }
 
 export interface Stored<Value> {

@@ -4,11 +4,12 @@
 // - It goes if its row is marked, or if it refers to a marked row.
 // - It only loses such a reference if the foreign key sets null or a default, if it lies in the person's own table,
 //   or if it is an element of an array, which refers to other people too.
+// - It goes if it lies in a materialized view that may have read such a row.
 //
 // A marked table stands for every table with its oid or its name. That covers renamed, rewritten and restored forms of it.
 // In the backups of another cluster, only the name counts, because any table may have that oid there.
 import { isArray } from '@themisdb/base';
-import { ownColumnsIn, type CollectionInfo } from '@themisdb/catalog';
+import { isTemporary, ownColumnsIn, sqlKindOf, type CollectionInfo } from '@themisdb/catalog';
 import {
   keyText,
   References,
@@ -20,6 +21,7 @@ import {
 } from '@themisdb/models';
 import { attributeOfColumn } from '@themisdb/protocol';
 import { formatTimestamp, type Eraser } from '@themisdb/storage';
+import { viewsDerivedFrom } from './derived-views.ts';
 import { keyedHash } from './keyed-hash.ts';
 
 /**
@@ -79,9 +81,15 @@ export class Traces {
   readonly references: References;
   readonly #hashKeys: readonly string[];
   readonly #tables = new Map<number, TableMarks>();
+  /** By the oid of each materialized view: the latest erasure that empties it. */
+  readonly #views = new Map<number, Cause>();
 
-  /** @param erasures At least one, all of the namespace that has the tables. */
-  constructor(tables: readonly Table[], erasures: readonly ListedErasure[]) {
+  /**
+   * @param objects The entries of a namespace, the present ones first.
+   * @param erasures At least one, all of that namespace.
+   */
+  constructor(objects: readonly Table[], erasures: readonly ListedErasure[]) {
+    const tables = objects.filter(isPermanentTable);
     this.references = new References(tables);
     this.#hashKeys = [...new Set(erasures.map(({ hashKey }) => hashKey))];
     for (const { version, tables: marked, origin } of erasures) {
@@ -91,6 +99,8 @@ export class Traces {
         );
       const subjects = marked.filter(({ isSubject }) => isSubject).flatMap(formsOf);
       const cause = { version, subjects: new Set(subjects.map(({ oid }) => oid)) };
+      for (const { oid } of viewsDerivedFrom(cause.subjects, this.references, objects))
+        if ((this.#views.get(oid)?.version ?? '') < version) this.#views.set(oid, cause);
       for (const each of marked)
         for (const table of formsOf(each))
           for (const kind of markKinds)
@@ -103,6 +113,7 @@ export class Traces {
   concerns(table: Table): boolean {
     return (
       this.#tables.has(table.oid) ||
+      this.#views.has(table.oid) ||
       this.references
         .from(table)
         .some((each) =>
@@ -130,6 +141,8 @@ export class Traces {
 
   /** Returns the erasure that has marked a row itself. */
   causeOf(table: Table, row: Row, version: string): Cause | undefined {
+    const emptying = this.#views.get(table.oid);
+    if (emptying !== undefined) return version < emptying.version ? emptying : undefined;
     const marks = this.#tables.get(table.oid);
     if (marks === undefined) return undefined;
     const own = table.sql?.primaryKey?.columns.join();
@@ -218,6 +231,7 @@ export class Traces {
 
   /** See `Eraser.judgeChange`. */
   changesOf(table: Table, uuid: string, version: string): ReturnType<Eraser['judgeChange']> {
+    if (version < (this.#views.get(table.oid)?.version ?? '')) return 'erased';
     return (['erased', 'affected'] as const).find(
       (kind) => this.#find(table, [kind], uuid, version) !== undefined,
     );
@@ -259,6 +273,10 @@ export class Traces {
     causes[kind].set(hash, cause);
     return true;
   }
+}
+
+export function isPermanentTable(object: Table): boolean {
+  return sqlKindOf(object) === 'table' && !isTemporary(object.name);
 }
 
 function keyTextOf(row: Row): string {

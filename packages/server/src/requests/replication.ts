@@ -27,9 +27,11 @@ const positionEveryMs = 1000;
 
 export const primaryResponse: z.ZodType<{
   id: string;
+  source?: string | undefined;
   idle?: { token: string; timeMs: number } | undefined;
 }> = z.object({
   id: z.string(),
+  source: z.string().optional().meta({ description: 'The source of its backups.' }),
   idle: z
     .object({ token: z.string(), timeMs: z.int() })
     .optional()
@@ -200,7 +202,7 @@ const connectToPrimary: StandbyDeps['connect'] = ({ urls, token }, signal, ownId
     }
   };
   return {
-    id: async () => (await json('id', {})).id,
+    identify: () => json('id', {}),
     poll: async (primary, after) => (await json('poll', { primary, after })).idle,
     part: (request) => call('part', request),
     demote: async (primary, successor) => void (await json('demote', { primary, successor })),

@@ -3,7 +3,7 @@ import {
   eraserOf,
   readErasures,
   redactResponse,
-  tablesWithPast,
+  objectsWithPast,
   timeOfErasure,
   type OpenDatabase,
 } from '@themisdb/database';
@@ -80,7 +80,7 @@ export async function purgeErased(
     const erasures = (await readErasures(database)).filter(({ id }) => ids.includes(id));
     const namespaces = erasures.map(({ namespace }) => namespace);
     return {
-      eraser: eraserOf(erasures, (name) => tablesWithPast(database.store.catalog(), name)),
+      eraser: eraserOf(erasures, (name) => objectsWithPast(database.store.catalog(), name)),
       redaction: { ...redactionOf(namespaces, timeOfErasure(erasures.at(-1)!)), keptMs: delayMs },
     };
   };

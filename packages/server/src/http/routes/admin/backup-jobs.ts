@@ -173,12 +173,21 @@ export const backupJobRoutes: readonly Route[] = [
       }),
     },
     responses: {
-      200: { description: 'The list.', schema: z.object({ erasures: z.array(z.looseObject({})) }) },
+      200: {
+        description: 'The list.',
+        schema: z.object({
+          erasures: z.array(z.looseObject({})),
+          predecessors: z.array(z.looseObject({})),
+        }),
+      },
     },
     errors: [],
     async handle({ services }, { body }) {
       await services.backups.noteDownloads(body);
-      return json(200, { erasures: (await readErasures(services.database)).map(forTarget) });
+      return json(200, {
+        erasures: (await readErasures(services.database)).map(forTarget),
+        predecessors: await services.backups.predecessors(),
+      });
     },
   }),
   defineRoute({

@@ -161,7 +161,11 @@ export const replicationRoutes: readonly Route[] = [
     body: { schema: z.strictObject({}) },
     responses: identified,
     errors: ['NO_LEADER'],
-    handle: async ({ services }) => json(200, { id: await services.replication.standby.id() }),
+    handle: async ({ services }) =>
+      json(200, {
+        id: await services.replication.standby.id(),
+        source: await services.backups.source(),
+      }),
   }),
   defineRoute({
     tag: 'cluster',

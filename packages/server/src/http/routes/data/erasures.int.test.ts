@@ -58,7 +58,10 @@ test('a dry run shows what would go, and removes nothing', async () => {
   expect(preview.effects).toContainEqual(
     expect.objectContaining({ collection: 'orders', keys: ['10'] }),
   );
-  expect(preview.warnings).toEqual([expect.stringMatching(/declare no reference.*: memos$/)]);
+  expect(preview.warnings).toEqual([
+    expect.stringMatching(/declare no reference.*: memos$/),
+    expect.stringContaining('primary key'),
+  ]);
   expect(
     await root.sql("SELECT themis_erase('people', '1', true)->'effects'->0->>'collection'"),
   ).toBe('people');
@@ -112,18 +115,104 @@ test('a read-only transaction cannot erase', async () => {
   expect((await root.http('GET /erasures')).json).toEqual({ erasures: [] });
 });
 
-test.for([
-  'CREATE TABLE trap (x jsonb DEFAULT #)',
-  'CREATE TABLE trap (x int CHECK (# IS NULL))',
-  'CREATE VIEW trap AS SELECT #',
-  'CREATE VIEW trap AS SELECT * FROM #',
-  'CREATE DOMAIN trap AS jsonb DEFAULT #',
-  'CREATE POLICY trap ON people USING (# IS NULL)',
-  "CREATE FUNCTION trap(x jsonb DEFAULT #) RETURNS int LANGUAGE sql AS 'SELECT 1'",
-])('an owner cannot make an administrator erase unawares: %s', async (text) => {
-  await expect(tenants.own.sql(text.replace('#', "themis_erase('people', '1')"))).rejects.toThrow(
-    'cannot use function themis_erase in a stored definition',
+const token = `themis_token('member', '{"sub": "ann"}')`;
+const administrativeCalls = [
+  "themis_erase('people', '1')",
+  "themis_erasure('x')",
+  token,
+  `U&"themis\\005frotate_token_key"()`,
+  'pg_cancel_backend(99999)',
+  'PG_TERMINATE_BACKEND(99999)',
+  "pg_create_logical_replication_slot('trap', 'pgoutput')",
+  "pg_drop_replication_slot('trap')",
+  "subscription_status('trap')",
+];
+
+async function expectTrapFails(definition: string, use: string): Promise<void> {
+  await tenants.own.sql(
+    `CREATE SCHEMA traps; SET search_path = traps; ${definition}; RESET search_path`,
   );
+  await root.sql('SET search_path = traps');
+  const outcome = await root.sql(use).catch((error: Error) => error.message);
+  await root.sql('RESET search_path');
+  await root.sql('DROP SCHEMA traps CASCADE');
+  expect(outcome).toMatch(/^permission denied for .* rights of its caller/);
+}
+
+test.for(administrativeCalls)('an owner cannot make an administrator call %s', async (call) => {
+  await expectTrapFails(`CREATE VIEW v AS SELECT ${call}::text AS x`, 'SELECT x FROM v');
+  await expectTrapFails(
+    `CREATE FUNCTION f() RETURNS text LANGUAGE sql AS $$ SELECT ${call}::text $$`,
+    'SELECT f()',
+  );
+});
+
+test.for([
+  ['CREATE TABLE t (x text DEFAULT #)', 'INSERT INTO t DEFAULT VALUES'],
+  ["CREATE TABLE t (x int CHECK (# <> ''))", 'INSERT INTO t VALUES (1)'],
+  ['CREATE VIEW v AS SELECT * FROM # x', 'SELECT * FROM v'],
+  ['CREATE DOMAIN d AS text DEFAULT #; CREATE TABLE t (x d)', 'INSERT INTO t DEFAULT VALUES'],
+  ['CREATE DOMAIN d AS text CHECK (VALUE <> #)', "SELECT 'a'::d"],
+  ["CREATE FUNCTION f(x text DEFAULT #) RETURNS text LANGUAGE sql AS 'SELECT x'", 'SELECT f()'],
+  ['CREATE FUNCTION f() RETURNS text RETURN #', 'SELECT f()'],
+  [
+    `CREATE TABLE t (x int); CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+    CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW WHEN (# <> '') EXECUTE FUNCTION f()`,
+    'INSERT INTO t VALUES (1)',
+  ],
+] as const)('nor through %s', ([definition, use]) =>
+  expectTrapFails(definition.replace('#', token), use),
+);
+
+test('nor through a policy, or a write in AQL', async () => {
+  const call = "themis_erase('people', '1')";
+  await tenants.own.sql(`CREATE TABLE filled (id int, x jsonb DEFAULT ${call});
+    CREATE TABLE guarded (id int); INSERT INTO guarded VALUES (1);
+    ALTER TABLE guarded ENABLE ROW LEVEL SECURITY; CREATE POLICY trap ON guarded USING (${call} IS NULL)`);
+  await expect(officer.sql('SELECT * FROM guarded')).rejects.toThrow(
+    /permission denied for a stored|not supported/,
+  );
+  const { text } = await root.http('POST /query/aql', { query: 'INSERT { id: 1 } INTO filled' });
+  expect(text).toContain('permission denied for a stored');
+  await root.sql('DROP TABLE filled, guarded');
+});
+
+test('a definition may call such a function if its owner has written it, and is trusted', async () => {
+  await root.sql(
+    `CREATE ROLE member; GRANT member TO own; CREATE TABLE passes (id int, pass text DEFAULT ${token})`,
+  );
+  expect(await root.sql('INSERT INTO passes (id) VALUES (1) RETURNING pass')).toMatch(/^ey/);
+  await expect(
+    tenants.own.sql(`ALTER TABLE passes ALTER pass SET DEFAULT ${token.replace('ann', 'eve')}`),
+  ).rejects.toThrow('must be owner of "passes"');
+  await tenants.own.sql(
+    `ALTER TABLE passes ADD note text; CREATE VIEW own_pass AS SELECT ${token}`,
+  );
+  expect(await tenants.own.sql('SELECT * FROM own_pass')).toMatch(/^ey/);
+  expect(await root.sql(`SELECT ${token}`)).toMatch(/^ey/);
+  await root.sql('DROP TABLE passes; DROP VIEW own_pass');
+});
+
+test('a materialized view that may have the person must be empty', async () => {
+  await root.sql(`CREATE VIEW regions AS SELECT region FROM orders;
+    CREATE FUNCTION head_count() RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM people';
+    CREATE MATERIALIZED VIEW by_view AS SELECT * FROM regions;
+    CREATE MATERIALIZED VIEW by_parent AS SELECT * FROM logins;
+    CREATE MATERIALIZED VIEW by_function AS SELECT head_count();
+    CREATE MATERIALIZED VIEW unrelated AS SELECT count(*) FROM memos`);
+  const named = async (): Promise<string[] | undefined> =>
+    /of the person: (.*?);/
+      .exec((await erase(root, '1')).text)?.[1]!
+      .split(', ')
+      .toSorted();
+  const views = ['by_function', 'by_parent', 'by_view'];
+  expect(await named()).toEqual(views);
+  for (const view of views) await root.sql(`REFRESH MATERIALIZED VIEW ${view} WITH NO DATA`);
+  expect((await erase(root, '1')).status).toBe(200);
+  await tenants.own.sql('BEGIN; REFRESH MATERIALIZED VIEW by_view');
+  expect(await named()).toContain('by_view');
+  await tenants.own.sql('ROLLBACK');
+  await root.sql(`DROP MATERIALIZED VIEW unrelated, ${views.join()}; DROP VIEW regions`);
 });
 
 test.for(['VOLATILE', 'STABLE', 'IMMUTABLE'])('nor through a %s function', async (volatility) => {

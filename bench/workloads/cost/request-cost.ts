@@ -34,7 +34,7 @@ const limits: Readonly<Record<string, Counts>> = {
     promises: 160,
     'heap kB': 400,
     'hand-offs': 8,
-    'keys written': 28,
+    'keys written': 23,
     'peer packets': 13,
     requests: 1.1,
   },

@@ -1,4 +1,4 @@
-// Each replica builds an encrypted search index by itself, from records whose keys change.
+// Each replica builds its own encrypted search index, from records whose keys change.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

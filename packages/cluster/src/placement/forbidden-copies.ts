@@ -105,7 +105,7 @@ export function suggestionForForbiddenCopies({
   return isAlone ? { type: 'split', from, to: undefined, isWhole: true, reason } : undefined;
 }
 
-/** Describes a purge that is under way. */
+/** Describes a running purge. */
 export function purgeWarning({ forbiddenCopies }: ClusterState, seen: Survey): string | undefined {
   if (forbiddenCopies?.purge === undefined) return undefined;
   const waiting = unpurgedNodes(forbiddenCopies.purge, seen);

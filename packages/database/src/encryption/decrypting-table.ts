@@ -207,7 +207,7 @@ export class DecryptingReader implements TableReader {
   readonly scanPoints: TableReader['scanPoints'] = (...given) => this.#inner.scanPoints(...given);
 }
 
-/** For what the store decrypts by itself. It may have cached the plaintext, or may not have seen a destruction yet. */
+/** For what the store decrypts internally. It may have cached the plaintext, or may not have seen a destruction yet. */
 function mustHavePlaintext(decryption: Decryption): void {
   decryption.mustDecrypt();
   decryption.cipher.keyrings.cipherOf(decryption.table);

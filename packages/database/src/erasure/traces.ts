@@ -28,7 +28,7 @@ import { keyedHash } from './keyed-hash.ts';
  * What a hash can stand for:
  * - `keys`: the `_key` of an erased row.
  * - `primaryKeys`: its primary key, which identifies it in a form of the table that has other keys.
- * - `values`: other columns of it to which a foreign key refers. In an old backup, they may be somebody else's.
+ * - `values`: other columns of it to which a foreign key refers. In an old backup, they may be another person's.
  * - `erased`, `affected`: the uuid of such a row, or of one that stays. See `Eraser.judgeChange`.
  */
 const markKinds = ['keys', 'primaryKeys', 'values', 'erased', 'affected'] as const;

@@ -205,7 +205,7 @@ export class Frame implements Slots {
     if (drafts !== undefined && drafts.addedBytes < measured / 2)
       return measured + drafts.addedBytes;
     if (drafts !== undefined) drafts.addedBytes = 0;
-    // V8 joins the pieces of an appended text only when somebody reads it, as measuring does.
+    // V8 joins the pieces of an appended text only when it is read, as measuring does.
     const old = this.values[slot];
     if (typeof value === 'string' && typeof old === 'string' && value.length >= old.length) {
       const bytes = (this.#bytes[slot] ?? 0) + pieceBytes + 2 * (value.length - old.length);

@@ -12,7 +12,7 @@ import { decodeIdempotencyRecord, encodeIdempotencyRecord } from './idempotency-
 export interface Redaction {
   /** Only records up to this time are changed. It must be the same on all replicas. */
   readonly untilMs: number;
-  /** Younger responses are left to the retries that may be under way. Default: half a minute. */
+  /** Younger responses are left to the retries that may be running. Default: half a minute. */
   readonly keptMs?: number;
   /** Returns the new body of a record, or undefined to keep it. */
   redact(name: string, body: Value): Value | undefined;

@@ -234,7 +234,7 @@ export class SchemaTransaction implements TransactionSchema {
     // A copy is made from the committed rows, so they must still have their committed form.
     if (this.isPrivate(id) || (this.hasChanged(id) && this.#changes.get(id)?.isPostponed !== true))
       return false;
-    // Whoever waits for an earlier lock would wait for the copying too.
+    // A waiter for an earlier lock would wait for the copying too.
     return rewrites.isPending || [...this.#changes.values()].every(({ original }) => !original);
   }
 

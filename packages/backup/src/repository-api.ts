@@ -5,4 +5,4 @@ export type { Manifest, Origin } from './repository/manifest.ts';
 export { BackupRepository, type ChainSummary } from './repository/repository.ts';
 export { openTarget, type TargetOptions } from './targets/open-target.ts';
 export type { ListedErasure } from '@themisdb/database';
-export type { Predecessor } from './repository/erasure-list.ts';
+export type { Predecessor } from './restore/predecessors.ts';

@@ -29,7 +29,7 @@ import {
 } from '@themisdb/protocol';
 import { partialBackupText } from '../format/format.ts';
 import { timeOfChain } from '../repository/chain.ts';
-import type { ErasureList, Predecessor } from '../repository/erasure-list.ts';
+import type { ErasureList } from '../repository/erasure-list.ts';
 import type { Manifest } from '../repository/manifest.ts';
 import { type RestorePlan, type BackupRepository } from '../repository/repository.ts';
 import type { SourceChoice } from '../repository/sources.ts';
@@ -41,7 +41,7 @@ import {
   withIncrementalBackup,
   type BackupState,
 } from './backup-state.ts';
-import { readPredecessors } from './predecessors.ts';
+import { readPredecessors, type Predecessor } from '../restore/predecessors.ts';
 import { ShardPieces } from './shard-pieces.ts';
 import { takeFull, takeIncremental, type BackupDeps } from './take-backup.ts';
 import { restore, type OnlineRestore } from '../restore/restore.ts';

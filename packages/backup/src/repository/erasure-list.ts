@@ -17,6 +17,7 @@ import type { ListedErasure } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { msOfTimestamp } from '@themisdb/storage/timestamp';
 import { z } from 'zod';
+import type { Predecessor } from '../restore/predecessors.ts';
 import type { BackupTarget } from '../targets/target.ts';
 import type { BackupKeys } from './backup-keys.ts';
 import { Chain, chainNames, timeOfChain } from './chain.ts';
@@ -54,13 +55,6 @@ const checksumOf = (content: unknown): string =>
   createHash('sha256')
     .update(JSON.stringify(content ?? null))
     .digest('hex');
-
-/** A source whose data a cluster has had since some time: all of it, or that of one namespace. */
-export interface Predecessor {
-  readonly source: string;
-  readonly namespace?: string | undefined;
-  readonly sinceMs: number;
-}
 
 type Dated = Pick<ListedErasure, 'version'>;
 type Scoped = Pick<ListedErasure, 'version' | 'namespace'>;

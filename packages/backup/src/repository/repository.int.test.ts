@@ -10,7 +10,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { FolderTarget } from '../targets/folder-target.ts';
 import { manifestName } from './backup-writer.ts';
 import type { Manifest } from './manifest.ts';
-import type { Predecessor } from './erasure-list.ts';
+import type { Predecessor } from '../restore/predecessors.ts';
 import { BackupRepository } from './repository.ts';
 import type { SourceChoice } from './sources.ts';
 import type { BackupHead } from '../format/format.ts';

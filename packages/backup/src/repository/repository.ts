@@ -24,7 +24,7 @@ import { damagedFile, type BackupTarget } from '../targets/target.ts';
 import { BackupKeys, unencrypted, type FileProtection } from './backup-keys.ts';
 import { BackupWriter, manifestName, timeOfHead, type WriterSettings } from './backup-writer.ts';
 import { Chain, chainNames, markSource, timeOfChain } from './chain.ts';
-import { ErasureList, type Predecessor } from './erasure-list.ts';
+import { ErasureList } from './erasure-list.ts';
 import { checkedBytes, readFile } from './files.ts';
 import {
   chainFormat,
@@ -38,6 +38,7 @@ import { mustIdentifyVersion, withRewind } from './rewinds.ts';
 import { askForSource, chooseSource, type SourceChoice, type SourceSummary } from './sources.ts';
 import type { BackupHead } from '../format/format.ts';
 import type { Part } from '../restore/part-reader.ts';
+import type { Predecessor } from '../restore/predecessors.ts';
 
 /** The backups that lead to one point in time. Their bytes are verified as they are read. */
 export interface RestorePlan {

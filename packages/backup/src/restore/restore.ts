@@ -43,7 +43,7 @@ import {
   type EncryptionSpec,
 } from '@themisdb/catalog';
 import type { BackedUpIndex } from '../format/format.ts';
-import { notePredecessor } from '../jobs/predecessors.ts';
+import { notePredecessor } from './predecessors.ts';
 import { findErasedRows, missingTables, type ErasedRows } from './erased-rows.ts';
 import { PartReader, readHead, type Part, type RowSink } from './part-reader.ts';
 import {

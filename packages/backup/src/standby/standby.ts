@@ -22,7 +22,7 @@ import {
   type TransactionSchema,
 } from '@themisdb/storage';
 import type { BackupHead } from '../format/format.ts';
-import { notePredecessor } from '../jobs/predecessors.ts';
+import { notePredecessor } from '../restore/predecessors.ts';
 import { unvalidatedKeys } from '../restore/foreign-keys.ts';
 import { readHead } from '../restore/part-reader.ts';
 import {

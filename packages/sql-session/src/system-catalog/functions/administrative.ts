@@ -3,16 +3,15 @@
 //
 // 1. A call fails within a function of a role that the caller does not trust.
 // 2. A call from any other definition fails unless the caller trusts the owners of all definitions that name the function.
-// 3. Only its owner or a superuser can put such a call into a definition, although a manager of the database can change the rest.
+// 3. Only its owner or a superuser can put such a call into a definition, although a manager of the database can change the rest (`withOwnCallsOnly`).
 import type { Awaitable, Value } from '@themisdb/base';
 import { keyOfStored, shownNameOf, withAllStoredSql, type CollectionInfo } from '@themisdb/catalog';
 import { storedCallSuffix } from '@themisdb/planner';
 import { sqlError } from '@themisdb/sql';
-import type { Ddl } from '../../ddl/ddl-context.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { defineAwaited } from './define-function.ts';
 
-const names: string[] = [];
+export const administrativeNames: string[] = [];
 
 export function defineAdministrative<Args>(
   name: string,
@@ -28,19 +27,22 @@ export function defineAdministrative<Args>(
     mustTrustDefinitions(name, catalog);
     return call(args, catalog);
   };
-  names.push(name);
+  administrativeNames.push(name);
   defineAwaited(name, signature, call, flags);
   defineAwaited(name + storedCallSuffix, signature, storedCall, { ...flags, needs: 'catalog' });
 }
 
 /** An identifier with Unicode escapes can spell any name. */
-function mayCall(text: string, functions: readonly string[]): boolean {
+export function mayCall(text: string, functions: readonly string[]): boolean {
   const lower = text.toLowerCase();
   return lower.includes('u&"') || functions.some((name) => lower.includes(name));
 }
 
 /** Lists the texts of a definition that may call some functions, except for the body of a routine. */
-function callersIn(entry: CollectionInfo | undefined, functions: readonly string[]): string[] {
+export function callersIn(
+  entry: CollectionInfo | undefined,
+  functions: readonly string[],
+): string[] {
   const texts: string[] = [];
   withAllStoredSql(entry ?? {}, (text) => {
     if (entry!.sql?.routine?.statements?.includes(text) !== true) texts.push(keyOfStored(text));
@@ -62,27 +64,4 @@ function mustTrustDefinitions(name: string, { roles, session, whole }: SessionCa
       hint: `"${shownNameOf(foreign)}" names it, and belongs to another role. Call it directly, or make a superuser the owner.`,
     },
   );
-}
-
-/** Runs a schema change under rule 3. @throws 42501 */
-export async function withOwnCallsOnly<Result>(
-  { session, scope: { roles }, statement }: Ddl,
-  change: () => Promise<Result>,
-): Promise<Result> {
-  const earlier = session.schema.catalog();
-  const result = await change();
-  if (!mayCall(statement.text, names)) return result;
-  for (const { before, after } of session.schema.catalog().changesSince(earlier)) {
-    if (after?.namespace !== session.namespace) continue;
-    const known = callersIn(before, names);
-    const added = callersIn(after, names);
-    if (added.length <= known.length && added.every((text) => known.includes(text))) continue;
-    if (roles.privileges.hasSuperuserRole(roles.current)) roles.mustRunTrustedCode();
-    else if (!roles.isOwnerOf(after))
-      throw sqlError(
-        '42501',
-        `must be owner of "${shownNameOf(after)}" to make it call an administrative function`,
-      );
-  }
-  return result;
 }

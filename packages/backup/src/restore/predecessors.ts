@@ -2,7 +2,13 @@
 import { clusterRoleOf } from '@themisdb/catalog';
 import { changeErasureRecord, readErasureRecords, type OpenDatabase } from '@themisdb/database';
 import { msOfTimestamp } from '@themisdb/storage';
-import type { Predecessor } from '../repository/erasure-list.ts';
+
+/** A source whose data a cluster has had since some time: all of it, or that of one namespace. */
+export interface Predecessor {
+  readonly source: string;
+  readonly namespace?: string | undefined;
+  readonly sinceMs: number;
+}
 
 /** Records that the cluster has the data of a source from now on: all of it, or that of one namespace. */
 export async function notePredecessor(

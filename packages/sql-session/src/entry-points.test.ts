@@ -16,9 +16,9 @@ const ways = Object.entries(entryPoints);
 
 afterEach(() => void vi.restoreAllMocks());
 
-/** The statements that are about their session, or that must not share a transaction. The procedure `batches` commits. */
+/** The statements that are about their session, or that must not share a transaction. The procedure `batches` commits, and `changing` creates a temporary table. */
 const needsConnection =
-  /^(BEGIN|START|COMMIT|END|ROLLBACK|ABORT|SAVEPOINT|RELEASE|SET|RESET|SHOW|DISCARD|PREPARE|EXECUTE|DEALLOCATE|DECLARE|FETCH|MOVE|CLOSE|LISTEN|LOCK)\b|\b(TEMP|TEMPORARY|pg_temp|CONCURRENTLY|currval|cur(?=\()|lastval|set_config|current_setting|pg_backend_pid|\w+_current_snapshot|COMMIT|CALL batches|pg_\w*advisory\w*)\b/i;
+  /^(BEGIN|START|COMMIT|END|ROLLBACK|ABORT|SAVEPOINT|RELEASE|SET|RESET|SHOW|DISCARD|PREPARE|EXECUTE|DEALLOCATE|DECLARE|FETCH|MOVE|CLOSE|LISTEN|LOCK)\b|\b(TEMP|TEMPORARY|pg_temp|CONCURRENTLY|currval|(cur|changing)(?=\()|lastval|set_config|current_setting|pg_backend_pid|\w+_current_snapshot|COMMIT|CALL batches|pg_\w*advisory\w*)\b/i;
 
 /** Whether a new session would be in the same state. */
 function isLikeNew(session: SqlSession): boolean {

@@ -351,7 +351,7 @@ test(
 );
 
 test.each([1, 3])(
-  'a table with a search index stages a large load only while it is empty, on %i shards',
+  'a table with a search index stages a large load only if that doubles it, on %i shards',
   (shards) =>
     withThresholds({ loadedRowsMin: 10, stagedRowsMin: 100 }, () =>
       withLayered({ shards, limits: { bulkBytesMin: 512 } }, async ({ sql, files }) => {
@@ -367,8 +367,10 @@ test.each([1, 3])(
           CREATE INDEX ON t USING gin (to_tsvector('simple', body))`);
         expect(await writesRuns(1, 150)).toBe(true);
         expect(await sql.must(matches)).toBe('75');
-        expect(await writesRuns(151, 300)).toBe(false);
+        expect(await writesRuns(151, 299)).toBe(false);
         expect(await sql.must(matches)).toBe('150');
+        expect(await writesRuns(300, 600)).toBe(true);
+        expect(await sql.must(matches)).toBe('300');
       }),
     ),
 );

@@ -81,7 +81,7 @@ export default defineConfig({
     // Test files in a worker share modules, because reloading them for each file took half of the run time.
     isolate: false,
     // Transformed sources are kept between runs, in node_modules.
-    experimental: { fsModuleCache: !isBuilt && edits === undefined },
+    experimental: { fsModuleCache: !isBuilt },
     // The servers and commands that tests start share their compiled code, and exit after any bug.
     env: {
       TEST_EXIT_ON_BUG: '1',

@@ -7,6 +7,9 @@ export function plantBug(json: string): Plugin {
   return {
     name: 'plant-bug',
     enforce: 'pre',
+    // The other sources come from the cache of transformed modules.
+    configureVitest: ({ experimental_defineCacheKeyGenerator: defineKey }) =>
+      defineKey(({ id }) => (edits.some(({ file }) => id.endsWith(file)) ? false : undefined)),
     transform: (source, path) => applyEdits(edits, path, source),
   };
 }

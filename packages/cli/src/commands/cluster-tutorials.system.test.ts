@@ -60,8 +60,9 @@ test(
     ).toBe(true);
     const [readers, keyed, shrunk] = output.split(/^ +shard +tokens.*$/m).slice(1);
     expect(readers).toMatch(/shard-001 .* 1, 2, 3, 4, 5, 6, 7, 8, 9, 10$/m);
-    expect(readers).not.toContain('shard-002');
-    expect(keyed).toContain('shard-003');
+    // The progress that follows the table can name later shards.
+    expect(readers).not.toMatch(/^ +shard-002/m);
+    expect(keyed).toMatch(/^ +shard-003/m);
     expect(shrunk).toMatch(/shard-001 .* 1, 2, 3, 4, 5, 6$/m);
   },
 );

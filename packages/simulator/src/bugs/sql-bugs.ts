@@ -51,12 +51,14 @@ const payroll = { sqlPayrolls: 4, shards: 1, seconds: 5 };
 
 /** Bugs in SQL sessions, locks, schema changes, stored code and the column cache. */
 export const sqlBugs: readonly PlantedBug[] = [
-  under(
-    { sqlLists: 3, sqlMigrations: 2 },
-    'a simple query is described with an outdated definition',
-    [sql('session/session'), 'portal.mayChangeColumns = true;', ''],
-  ),
-
+  {
+    ...under(
+      { sqlLists: 3, sqlMigrations: 2 },
+      'a simple query is described with an outdated definition',
+      [sql('session/session'), 'portal.mayChangeColumns = true;', ''],
+    ),
+    test: 'sql-session/src/statement/definitions.test.ts',
+  },
   {
     ...under(
       { sqlLists: 4, sqlMigrations: 2, slowSlicePercent: 30 },

@@ -25,11 +25,11 @@ test.each(byEffort([3], [1, 3]))(
   (shards) =>
     withAccounts({ shards }, async ({ a, b, env, database }) => {
       const queries = [
-        () => a.must('SELECT count(*) FROM t WHERE n >= 0'),
+        () => a.must('SELECT sum(n) FROM t WHERE n >= 0'),
         async () =>
-          (await database.query('RETURN LENGTH(FOR r IN t FILTER r.n >= 0 RETURN 1)').all()).join(),
+          (await database.query('RETURN SUM(FOR r IN t FILTER r.n >= 0 RETURN r.n)').all()).join(),
       ];
-      for (const query of queries) {
+      for (const [earlier, query] of queries.entries()) {
         // Every time slice is over at once, and the first pause lasts for a whole rewrite.
         let nowMs = env.clock.monotonicMs();
         const clock = vi.spyOn(env.clock, 'monotonicMs').mockImplementation(() => (nowMs += 10));
@@ -39,7 +39,7 @@ test.each(byEffort([3], [1, 3]))(
           await b.must('ALTER TABLE t ALTER n TYPE int USING n + 1');
           hasOvertaken = true;
         });
-        expect([await query(), hasOvertaken]).toEqual(['20', true]);
+        expect([await query(), hasOvertaken]).toEqual([String(20 * (earlier + 1)), true]);
       }
     }),
 );

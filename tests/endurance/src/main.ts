@@ -7,6 +7,7 @@ import { isDeepStrictEqual, parseArgs } from 'node:util';
 import { ThemisClient } from '@themisdb/client';
 import { freePorts, ServerProcess } from '@themisdb/testing/server-process';
 import { startTestS3 } from '../../../packages/backup/src/testing/s3-server.ts';
+import { diskGrowthOf } from './disk-growth.ts';
 import { events } from './events.ts';
 import { plot } from './plot.ts';
 import { Recorder } from './recorder.ts';
@@ -19,6 +20,8 @@ const folder = mkdtempSync(join(tmpdir(), 'themis-endurance-'));
 const s3 = (await startTestS3()) ?? process.exit(2);
 const cluster = await SecuredCluster.make(folder, s3);
 const violations: string[] = [];
+/** The exit code of `verify-shards` for replicas at different positions. */
+const notCompared = 3;
 
 /** Repeats a workload, and returns the rounds whose write was acknowledged. */
 async function repeat(
@@ -73,6 +76,10 @@ async function runLoad(client: ThemisClient): Promise<number[][]> {
   }
   const operations = recorder.samples.reduce((sum, sample) => sum + sample.operations, 0);
   console.log(`${operations} operations, of which ${recorder.failures.length} failed`);
+  const { grownMiB, unfreedMiB } = diskGrowthOf(recorder.samples);
+  console.log(`the disks' use grew by ${grownMiB} MiB, while the queue removed ${unfreedMiB} MiB`);
+  // A shorter run ends before the logs and the history have reached their sizes.
+  if (seconds >= 3600 && grownMiB > unfreedMiB / 2) violations.push('the disks keep filling up');
   return acknowledged;
 }
 
@@ -100,14 +107,20 @@ async function restoredContents(token: string): ReturnType<typeof contentsOf> {
   }
 }
 
+/** Repeats a command while it has not compared all replicas, which a background write such as an expiry prevents. */
+function conclusive(args: readonly string[], attempts = 10): Promise<string> {
+  return cluster.command(args).catch((error: Error & { code?: number }) => {
+    if (error.code !== notCompared || attempts === 1) throw error;
+    return conclusive(args, attempts - 1);
+  });
+}
+
 async function verify(client: ThemisClient, token: string, acknowledged: number[][]) {
   const contents = await contentsOf(client);
   for (const check of ['verify-shards --checksums', 'doctor', 'backup run', 'backup list'])
-    await cluster
-      .command(check.split(' '))
-      .then(console.log, (error: Error & { stdout: string }) =>
-        violations.push(`${error.message} ${error.stdout}`),
-      );
+    await conclusive(check.split(' ')).then(console.log, (error: Error & { stdout: string }) =>
+      violations.push(`${error.message} ${error.stdout}`),
+    );
   await cluster.kill();
   const restored = await restoredContents(token);
   for (const [i, { name }] of workloads.entries()) {

@@ -13,6 +13,8 @@ const firstNodes = [1, 2, 3, 4];
 /** Node 5 is added later, and node 6 replaces another node. */
 const nodeCount = 6;
 const readyTimeoutMs = 300_000;
+/** Far less than the default of a day, so that the disks' use levels off within a run. */
+const retentionMs = 300_000;
 
 /** A cluster with certificates, encrypted attributes and encrypted backups, whose network can be partitioned. */
 export class SecuredCluster {
@@ -133,6 +135,7 @@ export class SecuredCluster {
         logLevel: 'info',
         certs: join(this.folder, `shop/node${id}`),
         memoryBytes: 1 << 30,
+        store: { historyMs: retentionMs, changesMs: retentionMs },
         encryptionKeys: this.keysFile,
         cluster: { id: 'shop', node: id, listen, peers, ...start },
         backup: {

@@ -15,6 +15,9 @@ export interface Workload {
 }
 
 const accounts = 20;
+const tables = 2000;
+/** The jobs of one round of the queue. Their text is hexadecimal, so it compresses to a half. */
+export const queueRound = { jobs: 20, jobBytes: 8000, pauseMs: 500 } as const;
 const firstPointMs = Date.now();
 
 const textOf = (n: number, length: number): string =>
@@ -139,6 +142,47 @@ export const workloads: readonly Workload[] = [
       const series = await client.tsQuery({ collection: 'ticks', limit: 100_000 });
       const values = series.flatMap((one) => one.values as readonly number[]);
       return values.sort((a, b) => a - b).map((n) => ({ n }));
+    },
+  },
+  {
+    name: 'queue',
+    pauseMs: queueRound.pauseMs,
+    prepare: (client) =>
+      client.sql(
+        'CREATE TABLE jobs (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, round int, body text)',
+      ),
+    write(client, n) {
+      const { jobs, jobBytes } = queueRound;
+      const bodies = Array.from({ length: jobs }, (_, job) => textOf(jobs * n + job, jobBytes));
+      return client.sql('INSERT INTO jobs (round, body) SELECT $1, unnest($2::text[])', [
+        n,
+        bodies,
+      ]);
+    },
+    async read(client, n) {
+      const { rows } = await client.sql<{ round: number }>(
+        'DELETE FROM jobs WHERE id IN (SELECT id FROM jobs ORDER BY id FOR UPDATE SKIP LOCKED) RETURNING round',
+      );
+      assert.equal(rows.filter(({ round }) => round === n).length, queueRound.jobs);
+    },
+  },
+  {
+    name: 'many tables',
+    pauseMs: 500,
+    async prepare(client) {
+      for (let table = 0; table < tables; table++)
+        await client.sql(`CREATE TABLE t${table} (n int PRIMARY KEY)`);
+    },
+    write: (client, n) => client.sql(`INSERT INTO t${n % tables} VALUES ($1)`, [n]),
+    async read(client, n) {
+      const { rows } = await client.sql(`SELECT max(n) AS n FROM t${n % tables}`);
+      assert.deepEqual(rows, [{ n }]);
+    },
+    async stored(client) {
+      const all = [];
+      for (let table = 0; table < tables; table++)
+        all.push(...(await client.sql<{ n: number }>(`TABLE t${table} ORDER BY n`)).rows);
+      return all;
     },
   },
   {

@@ -1,4 +1,6 @@
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { hasCode, objectFrom, silentLog, type Env } from '@themisdb/base';
 import {
   Cluster,
@@ -27,6 +29,8 @@ export interface TestNode {
   readonly id: number;
   readonly data: NodeData;
   readonly cluster: Cluster;
+  /** Has the snapshots that it receives. A node that starts clears those of its folder, so none can be shared. */
+  readonly folder: string;
 }
 
 export async function addressesFor(count: number): Promise<readonly NodeAddress[]> {
@@ -54,7 +58,8 @@ export async function startNode({
   members = known.map((node) => node.id),
   replicas = 3,
 }: StartNodeOptions): Promise<TestNode> {
-  const env: Env = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
+  const folder = mkdtempSync(join(tmpdir(), 'themis-shard-node-'));
+  const env: Env = makeNodeEnv({ dataRoot: folder, log: silentLog });
   const identity = await ClusterIdentity.open(env);
   await identity.adopt('5'.repeat(32));
   const links = await ClusterNodes.open({
@@ -123,13 +128,14 @@ export async function startNode({
       ...sharded.report(),
     }),
   };
-  return { id, data, cluster };
+  return { id, data, cluster, folder };
 }
 
-export async function stop({ data, cluster }: TestNode): Promise<void> {
+export async function stop({ data, cluster, folder }: TestNode): Promise<void> {
   cluster.manager!.close();
   await data.close();
   await cluster.close();
+  rmSync(folder, { recursive: true, force: true });
 }
 
 /** The leader of each shard, once all these nodes agree on all of them. */

@@ -206,6 +206,7 @@ export {
   mayHaveLongNumber,
   mustKeepNumbersIn,
 } from './import/rounded-numbers.ts';
+export { excludeErasures } from './erasure/derived-views.ts';
 export { describeErasure, erasePerson, listErasures, previewErasure } from './erasure/erase.ts';
 export { objectsWithPast } from './erasure/find-person.ts';
 export {

@@ -302,6 +302,25 @@ test(
     }),
 );
 
+test('no materialized view is filled from a snapshot that precedes an erasure', longTest, () =>
+  withClinic(async ({ cluster, connect, followers, erase }) => {
+    const [early, late] = [await connect(followers[0]!), await connect(followers[1]!)];
+    await early.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM doctors');
+    const create = 'CREATE MATERIALIZED VIEW copied AS SELECT note FROM findings';
+    await late.query(`BEGIN; ${create}`);
+    await expect(erase()).rejects.toThrow('is being created or refreshed');
+    await late.query('ROLLBACK');
+
+    const erasing = erase();
+    while ((await late.query('SELECT * FROM patients')).rows.length > 1) await cluster.sleep(1);
+    await expect(early.query(create)).rejects.toThrow('due to a concurrent erasure');
+    await early.query('ROLLBACK');
+    await late.query(create);
+    expect((await late.query('SELECT * FROM copied')).rows).toEqual([['cough']]);
+    await erasing;
+  }),
+);
+
 test(
   'every restore leaves out the earlier versions, and the chain of backups continues',
   longTest,

@@ -1,15 +1,10 @@
 // A materialized view has no references, and any of its values can stem from a person. An erasure therefore takes all its earlier rows.
 import { hasCode, toHex } from '@themisdb/base';
-import {
-  entryWithOid,
-  oidsIn,
-  shownNameOf,
-  sqlKindOf,
-  type CollectionInfo,
-} from '@themisdb/catalog';
+import { erasuresCollection, oidsIn, shownNameOf, sqlKindOf } from '@themisdb/catalog';
 import type { References, Table } from '@themisdb/models';
-import { themisError } from '@themisdb/protocol';
+import { retryError, systemNamespace, themisError } from '@themisdb/protocol';
 import type { Session } from '../session/session.ts';
+import { readErasures } from './records.ts';
 
 const lockWaitMs = 1000;
 
@@ -40,45 +35,56 @@ export function viewsDerivedFrom(
   return views.filter((view) => isMaterialized(view) && reached.has(view.oid));
 }
 
-/**
- * Runs `work` while some views are unpopulated, and keeps them so. A view that merely lost its rows would give wrong results.
- * @throws BAD_REQUEST if one is populated, or is being refreshed.
- */
-export async function whileEmpty<Result>(
-  { database: { store, env }, namespace, caller }: Session,
-  views: readonly Table[],
-  work: () => Promise<Result>,
-): Promise<Result> {
-  if (views.length === 0) return await work();
-  const lockSession = `erasure-${toHex(env.random.bytes(8))}`;
-  const holder = store.begin({ isolation: 'read committed', lockSession, namespace });
-  const lock = async (): Promise<CollectionInfo[]> => {
-    const schema = holder.schema!;
-    const present = views.flatMap(
-      ({ oid }) => entryWithOid(schema.catalog(), namespace, oid) ?? [],
-    );
-    const filled = present.filter(({ sql }) => sql!.view!.isUnpopulated !== true);
-    if (filled.length === 0) await schema.dependOn(present);
-    return filled;
-  };
-  try {
-    let filled: readonly Table[];
-    try {
-      filled = await holder.locks!.runStatement(lock, {
-        signal: caller.signal,
-        timeoutMs: lockWaitMs,
-      });
-    } catch (error) {
-      if (!hasCode(error, 'SQL_INVALID_STATE')) throw error;
-      filled = views;
-    }
-    if (filled.length === 0) return await work();
+/** A view that merely lost its rows would give wrong results. @throws BAD_REQUEST */
+export function mustBeEmpty(views: readonly Table[]): void {
+  const filled = views.filter(({ sql }) => sql!.view!.isUnpopulated !== true);
+  if (filled.length > 0)
     throw themisError('BAD_REQUEST', {
       message: `these materialized views may have data of the person: ${filled.map(shownNameOf).join(', ')}; empty each with REFRESH MATERIALIZED VIEW … WITH NO DATA, erase, and refresh it`,
     });
+}
+
+/**
+ * Runs `work` while no transaction fills a materialized view of the namespace, since nothing tells what an uncommitted one reads.
+ * @throws BAD_REQUEST if one does.
+ */
+export async function whileNoViewIsFilled<Result>(
+  { database: { store, env }, namespace, caller }: Session,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const lockSession = `erasure-${toHex(env.random.bytes(8))}`;
+  const holder = store.begin({ isolation: 'read committed', lockSession, namespace });
+  try {
+    try {
+      await holder.locks!.runStatement(
+        () => holder.schema!.lockName(`erasures ${namespace}`, 'share'),
+        { signal: caller.signal, timeoutMs: lockWaitMs },
+      );
+    } catch (error) {
+      if (!hasCode(error, 'SQL_INVALID_STATE')) throw error;
+      throw themisError('BAD_REQUEST', {
+        message: `a materialized view of ${namespace} is being created or refreshed; erase when that transaction has ended`,
+      });
+    }
+    return await work();
   } finally {
     holder.rollback();
   }
+}
+
+/**
+ * Keeps erasures away until the end of a transaction that is about to fill a materialized view.
+ * @throws WRITE_CONFLICT if its snapshot still has a person who has been erased.
+ */
+export async function excludeErasures(session: Session): Promise<void> {
+  const { database, namespace, schemaTransaction: transaction } = session;
+  await transaction!.schema!.lockName(`erasures ${namespace}`, 'intent');
+  const last = (await readErasures(database)).findLast((each) => each.namespace === namespace);
+  if (last === undefined) return;
+  const erasures = transaction!.catalog.find(systemNamespace, erasuresCollection);
+  const reader = erasures && transaction!.reader(erasures);
+  if ((await reader?.get(reader.uuidOf(last.id))) === undefined)
+    throw retryError('row changed', 'could not serialize access due to a concurrent erasure');
 }
 
 const oidOf = ({ oid }: Table): number => oid;

@@ -39,7 +39,7 @@ import { ensureSystemCollection } from '../collections/system-collection.ts';
 import { mustCatalogEntry } from '../lookup/must-collection.ts';
 import { checkKey } from '../lookup/reference.ts';
 import { onLeaders, type Session } from '../session/session.ts';
-import { whileEmpty } from './derived-views.ts';
+import { mustBeEmpty, whileNoViewIsFilled } from './derived-views.ts';
 import { PersonSearch } from './find-person.ts';
 import { keyedHash } from './keyed-hash.ts';
 import {
@@ -193,29 +193,30 @@ function removing<Result>(
   end: (search: PersonSearch, transaction: Transaction, subject: CollectionInfo) => Promise<Result>,
 ): Promise<Result> {
   const { store } = session.database;
-  return retryOnConflict(session, session.retryOptions, async (begin) => {
-    await store.syncCatalog();
-    const authorized = begin({
-      ...onLeaders,
-      isolation: 'serializable',
-      scope: undefined,
-      isCaughtUp: false,
-    });
-    const transaction = withoutAuthorization(authorized);
-    const subject = subjectOf(session, request, transaction.catalog);
-    const deps = { store, transaction, slice: session.timeSlice(), hashKey };
-    const search = new PersonSearch(deps, subject);
-    mustBeSearchable(search, transaction.catalog as CatalogView, subject.namespace);
-    await search.run(request.key);
-    await mustSeeAll(session, authorized, search, subject);
-    if (search.refusal !== undefined) throw search.refusal;
-    const result = await whileEmpty(session, search.views, async () => {
+  return retryOnConflict(session, session.retryOptions, (begin) =>
+    whileNoViewIsFilled(session, async () => {
+      await store.syncCatalog();
+      const authorized = begin({
+        ...onLeaders,
+        isolation: 'serializable',
+        scope: undefined,
+        isCaughtUp: false,
+      });
+      const transaction = withoutAuthorization(authorized);
+      const subject = subjectOf(session, request, transaction.catalog);
+      const deps = { store, transaction, slice: session.timeSlice(), hashKey };
+      const search = new PersonSearch(deps, subject);
+      mustBeSearchable(search, transaction.catalog as CatalogView, subject.namespace);
+      await search.run(request.key);
+      await mustSeeAll(session, authorized, search, subject);
+      if (search.refusal !== undefined) throw search.refusal;
+      mustBeEmpty(search.views);
       await write(transaction, search);
-      return await end(search, transaction, subject);
-    });
-    transaction.rollback();
-    return result;
-  });
+      const result = await end(search, transaction, subject);
+      transaction.rollback();
+      return result;
+    }),
+  );
 }
 
 function mustBeSearchable({ traces }: PersonSearch, catalog: CatalogView, namespace: string): void {

@@ -422,7 +422,7 @@ export class SessionRoles implements SettingsGuard {
     const roles = [...new Set(names)].flatMap((name) => known.get(name) ?? []);
     if (roles.length === 0) return;
     for (const { name } of roles)
-      await this.#host.access.schemaTransaction?.schema!.lockRole(name, 'key share');
+      await this.#host.access.schemaTransaction?.schema!.lockName(`role ${name}`, 'key share');
     await this.catchUp();
     for (const role of roles) mustStillExist(role, this.#shared.directory.roles());
   }

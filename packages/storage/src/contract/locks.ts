@@ -180,10 +180,10 @@ export interface TransactionSchema extends SchemaEditor {
   excludesWriters(collectionId: number): boolean;
   /** Keeps other transactions from changing or dropping collections to which this one's definitions refer. */
   dependOn(collections: readonly CollectionInfo[]): Promise<void>;
-  /** Locks a role's name until the commit. The statement runs again if an object that `concerns` it has changed meanwhile. */
-  lockRole(
-    name: string,
-    mode: 'key share' | 'update',
+  /** Locks a name until the commit. The statement runs again if an object that `concerns` it has changed meanwhile. */
+  lockName(
+    name: `${'role' | 'erasures'} ${string}`,
+    mode: LockMode,
     concerns?: (changed: CollectionInfo) => boolean,
   ): Promise<void>;
   /**

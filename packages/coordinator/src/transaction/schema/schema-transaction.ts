@@ -330,13 +330,13 @@ export class SchemaTransaction implements TransactionSchema {
     if (current.length < ids.length || differ(seen, current)) throw restart('schema changed');
   }
 
-  async lockRole(
+  async lockName(
     name: string,
     mode: LockMode,
     concerns?: (changed: CollectionInfo) => boolean,
   ): Promise<void> {
     const seen = this.#host.state.reads.view.committedCatalog;
-    await this.#host.lockKey(namedKey(`role ${name}`), mode);
+    await this.#host.lockKey(namedKey(name), mode);
     if (concerns === undefined) return;
     await this.#deps.syncCatalog();
     if (

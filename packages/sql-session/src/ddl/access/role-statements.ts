@@ -284,7 +284,7 @@ export async function dropRoles(
     await ddl.pause();
     if (!own.all.has(name)) continue;
     mustBeAllowed(caller, 'access:manage', privileges.isAllowed);
-    await schemaTransaction?.schema!.lockRole(name, 'update', (each) =>
+    await schemaTransaction?.schema!.lockName(`role ${name}`, 'update', (each) =>
       rolesNamedBy(each).includes(name),
     );
   }

@@ -9,6 +9,7 @@ import {
   type SqlView,
   brokenBy,
 } from '@themisdb/catalog';
+import { excludeErasures } from '@themisdb/database';
 import { domainOf, sqlColumnType } from '@themisdb/models';
 import { bindStatement, sqlTree, type BoundStatement, storeSql } from '@themisdb/planner';
 import {
@@ -367,6 +368,7 @@ async function populate(
   skipData: boolean | undefined,
   ddl: Ddl,
 ): Promise<number | undefined> {
+  if (skipData !== true) await excludeErasures(ddl.session);
   const { tuning, view: old } = empty.sql!;
   const isRefreshing = old !== undefined && old.isUnpopulated !== true;
   // While it is a table, it is an unlogged one, which no publication of all tables or of its schema has.

@@ -146,7 +146,9 @@ export const userRoutes: readonly Route[] = [
       const name = params['name']!;
       const { database, users } = ctx.services;
       await runSchemaChange(database, { signal: ctx.signal }, async (schema, transaction) => {
-        await schema.lockRole(name, 'update', (each) => rolesNamedBy(each).includes(name));
+        await schema.lockName(`role ${name}`, 'update', (each) =>
+          rolesNamedBy(each).includes(name),
+        );
         const object = objectNamingRole(schema.catalog(), name);
         if (object !== undefined)
           throw themisError('ROLE_IN_USE', {

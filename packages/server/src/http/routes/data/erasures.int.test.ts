@@ -209,9 +209,14 @@ test('a materialized view that may have the person must be empty', async () => {
   expect(await named()).toEqual(views);
   for (const view of views) await root.sql(`REFRESH MATERIALIZED VIEW ${view} WITH NO DATA`);
   expect((await erase(root, '1')).status).toBe(200);
-  await tenants.own.sql('BEGIN; REFRESH MATERIALIZED VIEW by_view');
-  expect(await named()).toContain('by_view');
-  await tenants.own.sql('ROLLBACK');
+  for (const filling of [
+    'REFRESH MATERIALIZED VIEW by_view',
+    'CREATE MATERIALIZED VIEW unseen AS SELECT * FROM people',
+  ]) {
+    await tenants.own.sql(`BEGIN; ${filling}`);
+    expect((await erase(root, '1')).text).toContain('is being created or refreshed');
+    await tenants.own.sql('ROLLBACK');
+  }
   await root.sql(`DROP MATERIALIZED VIEW unrelated, ${views.join()}; DROP VIEW regions`);
 });
 

@@ -195,20 +195,6 @@ function operationRows(): Row[] {
       (percent) => percent < 1,
       ` at ${withUnit(resultOf('replica-move-slow', 'rate'))} and half the peak load; see below. Under a light load, ${withUnit(resultOf('replica-move-fast', 'throughput lost'))} at the highest rate`,
     ),
-    measured(
-      'A restored byte is written once',
-      'backup',
-      'written by a restore, documents',
-      (percent) => percent <= 120,
-      ` for documents, and ${withUnit(resultOf('backup', 'written by a restore, table'))} for narrow rows`,
-    ),
-    measured(
-      'A backup is downloaded at 36 MB/s',
-      'backup',
-      'downloaded backup, documents',
-      (rate) => rate >= 36,
-      ' of JSON, in the CPU time of the server and the command',
-    ),
     [
       'More than ten nodes, added without downtime',
       'Twelve, with certificates',
@@ -242,7 +228,7 @@ function operationRows(): Row[] {
 const countedRows: readonly Row[] = [
   [
     'Requests of 10 MB, and 100 connections to a shard',
-    '[By default](../../docs/reference/configuration.md) 16 MiB, and 10,000 to a node',
+    '[By default](../../docs/reference/configuration.md) 16 MiB, and 15,000 to a node',
     'npx themisdb start --help',
   ],
   [

@@ -120,7 +120,6 @@ export { KeyManager, type PlaintextPurge } from './encryption/key-rotation.ts';
 export { idempotencyRecordKey, redactResponse } from './idempotency/idempotency.ts';
 
 export { verifyConstraints } from './collections/verify-constraints.ts';
-export { compressionMax } from './access/disk-limits.ts';
 export { withoutAuthorization } from './access/authorized-transaction.ts';
 export { mustNotBeAheadOfLog } from './changes/changes.ts';
 export { indexSpecOf, specOf } from './collections/declarations.ts';

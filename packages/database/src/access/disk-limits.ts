@@ -5,8 +5,8 @@ import { themisError } from '@themisdb/protocol';
 import type { Transaction } from '@themisdb/storage';
 import { backgroundWorker, type Owner } from './principal.ts';
 
-/** Stored rows are compressed, so they can fit although they are larger than the limit. */
-export const compressionMax = 4;
+/** Rows take less space on disk than in memory, so they can fit although they are larger than the limit. */
+const openFactorMax = 4;
 
 /** What one transaction has added to a namespace with a limit. */
 export interface Growth {
@@ -90,12 +90,12 @@ export class DiskLimits {
         max,
         `the database "${databaseNameOf(namespace)}" takes ${used} bytes, but its disk_limit is ${max}; delete rows or drop tables`,
       );
-    if (open === undefined || open.bytes <= compressionMax * max) return;
+    if (open === undefined || open.bytes <= openFactorMax * max) return;
     open.forgetEnded();
-    if (open.bytes > compressionMax * max)
+    if (open.bytes > openFactorMax * max)
       throw exceeded(
         max,
-        `open transactions add more than ${compressionMax * max} bytes of rows to the database "${databaseNameOf(namespace)}", but its disk_limit is ${max}; add fewer at a time`,
+        `open transactions add more than ${openFactorMax * max} bytes of rows to the database "${databaseNameOf(namespace)}", but its disk_limit is ${max}; add fewer at a time`,
       );
   }
 

@@ -58,6 +58,6 @@ test('deleting small rows does not hide the large ones from disk_limit', async (
   const large = await usedAfter(`FOR i IN 1..20 INSERT { a: REPEAT('x', 50000) } INTO docs`);
   await usedAfter('FOR i IN 1..500 INSERT {} INTO docs');
   expect(await usedAfter('FOR d IN docs FILTER d.a == null REMOVE d IN docs')).toBeGreaterThan(
-    large / 5,
+    0.9 * large,
   );
 });

@@ -4,7 +4,7 @@
  */
 import { isThemisError, Serial } from '@themisdb/base';
 import { limitsOf, storesRows, type Catalog, type CollectionInfo } from '@themisdb/catalog';
-import { compressionMax, type OpenDatabase } from '@themisdb/database';
+import type { OpenDatabase } from '@themisdb/database';
 import { totalBytes } from '@themisdb/protocol';
 import { sizeOfCollection } from '@themisdb/storage';
 import type { NodeData } from '../contract/node-data.ts';
@@ -113,7 +113,7 @@ export class DiskMeter {
     let [rows, bytes] = [0, 0];
     for await (const records of this.#database.store.statistics.sample(table, sampledRows))
       for (const { byteLength } of records) [rows, bytes] = [rows + 1, bytes + byteLength];
-    const liveBytesMin = rows && Math.round((now.rows * bytes) / rows / compressionMax);
+    const liveBytesMin = rows && Math.round((now.rows * bytes) / rows);
     return Math.max(0, Math.min(estimate, now.storedBytes - liveBytesMin));
   }
 

@@ -4,7 +4,7 @@
 
   <groupId>org.themisdb</groupId>
   <artifactId>themisdb-java</artifactId>
-  <version>0.1.0</version>
+  <version>0.2.0</version>
   <packaging>pom</packaging>
   <name>ThemisDB for Java</name>
   <description>Parent project of the ThemisDB client for Java</description>

@@ -14,7 +14,10 @@ const locations = [
   [['packages/protocol/src/version.ts'], /version = '/],
   [['clients/python/pyproject.toml', 'clients/rust/*Cargo.toml'], /^version = "/],
   [['clients/python/src/themisdb/__init__.py'], /^__version__ = "/],
-  [['clients/java/*pom.xml', 'clients/java/README.md'], /themisdb[\w-]*<\/artifactId>\s*<version>/],
+  [
+    ['clients/java/*pom.xml', 'clients/java/README.md'],
+    /(?:themisdb[\w-]*|examples)<\/artifactId>\s*<version>/,
+  ],
   [
     [
       'docs/install.md',
@@ -23,11 +26,13 @@ const locations = [
       'examples/tasks/README.md',
       'packages/client/README.md',
       'packages/themisdb/src/*.ts',
+      'tests/deploy/kubernetes.deploy.test.ts',
       'clients/rust/tools/check.sh',
       'apps/admin/src/pages/overview/*.ts',
     ],
     /themisdb(?:-client)?[-:]/,
   ],
+  [['docs/how-to/kubernetes.md'], /with the tag `/],
   [['deploy/helm/themisdb/Chart.yaml'], /^(?:version|appVersion): /],
   [['tools/generate/new-package.mjs'], /'/],
 ].map(([pathspecs, prefix]) => ({

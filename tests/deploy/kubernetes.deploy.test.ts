@@ -74,7 +74,7 @@ beforeAll(async () => {
   if (existsSync(pathInLab('.kube/config'))) return;
   const previous = process.env['THEMIS_TEST_PREVIOUS'];
   await sh('cp --recursive current previous');
-  if (previous !== undefined) cpSync(previous, pathInLab('previous/package/themisdb-0.1.0.tgz'));
+  if (previous !== undefined) cpSync(previous, pathInLab('previous/package/themisdb-0.2.0.tgz'));
   // The next release is this build with a further cluster version, so that there is something to finalize.
   writeInLab(
     'Dockerfile.next',
@@ -83,9 +83,9 @@ beforeAll(async () => {
     RUN sed -i '/^const clusterVersions = /,/}/ s/newest: .*/& + 1/' $(grep -rl '^const clusterVersions = ' node_modules/themisdb/dist)
     USER 10001:10001`,
   );
-  await sh(`docker build --build-context build=previous --tag localhost/themisdb:0.1.0 .
+  await sh(`docker build --build-context build=previous --tag localhost/themisdb:0.2.0 .
     docker build --tag localhost/themisdb:next - <Dockerfile.next
-    docker save pause localhost/themisdb:0.1.0 localhost/themisdb:next | ctr --namespace k8s.io images import -
+    docker save pause localhost/themisdb:0.2.0 localhost/themisdb:next | ctr --namespace k8s.io images import -
     bash tests/deploy/lab/kubernetes.sh`);
 });
 

@@ -75,6 +75,7 @@ describe('the Helm chart', needs('Helm', isInstalled('helm')), () => {
         .filter(({ kind }) => kind === 'Job')
         .map(({ metadata }) => metadata.name);
     expect(await jobsOf()).toEqual(['shop-join-1', 'shop-drain']);
+    expect(await jobsOf('upgradeHook=null')).toEqual(['shop-join-1', 'shop-drain']);
     expect(await jobsOf('upgradeHook=false')).toEqual(['shop-join-1']);
   });
 

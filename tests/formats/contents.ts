@@ -141,6 +141,37 @@ export const checks: readonly string[] = [
   'DELETE FROM shop.customers WHERE id = 2; SELECT count(*) FROM shop.orders',
 ];
 
+/** The builds of earlier data formats cannot store these. The erasure follows the full backups. */
+export const sinceFormat11 = {
+  scripts: [
+    `CREATE TABLE members (id int PRIMARY KEY, ward int, phone text, story text, embedding vector(3), home geography(Point, 4326))
+      WITH (audit = on, encryption = '{"fields": {"story": [], "embedding": [], "home": []}}')`,
+    `INSERT INTO members SELECT n, n % 3, 'phone ' || n, 'walking route' || n % 20, ARRAY[n, n % 7, 1]::vector, ST_MakePoint(n, 50)
+      FROM generate_series(1, 60) n`,
+    `CREATE INDEX ON members USING gin (to_tsvector('english', story));
+      CREATE INDEX ON members USING hnsw (embedding vector_l2_ops);
+      CREATE INDEX ON members USING gist (home)`,
+    `ALTER TABLE members SET (encryption = '{"fields": {"phone": []}}')`,
+    `CREATE TABLE vitals () USING timeseries WITH (refers_to = 'member -> members', encryption = '{"fields": {"value": []}}')`,
+    'INSERT INTO vitals (time, value, member) SELECT to_timestamp(1577836800 + 60 * n), n / 4.0, (1 + n % 3)::text FROM generate_series(1, 300) n',
+    `CREATE TABLE events (id int PRIMARY KEY) WITH (placement = divided); INSERT INTO events SELECT generate_series(1, 60);
+      CREATE TABLE shifts (ward int, id int, PRIMARY KEY (ward, id)); INSERT INTO shifts SELECT n % 3, n FROM generate_series(1, 60) n`,
+    'ALTER TABLE shifts SET (shard_key = ward)',
+    'GRANT HISTORY ON events TO clerks',
+    "ALTER DATABASE tenant disk_limit '1GB' CONNECTION LIMIT 20 request_limit 500 runtime_limit '30s'",
+  ],
+  erasure: { collection: 'members', key: '2' },
+  checks: [
+    "SELECT id, phone FROM members WHERE to_tsvector('english', story) @@ to_tsquery('english', 'walks & route2') ORDER BY id",
+    "SELECT id FROM members ORDER BY embedding <-> '[9,2,1]' LIMIT 2",
+    'SELECT id FROM members WHERE ST_DWithin(home, ST_MakePoint(2, 50), 100000) ORDER BY id',
+    'SELECT member, count(*), sum(value) FROM vitals GROUP BY member ORDER BY member',
+    'SELECT (SELECT count(*) FROM events) AS events, count(*) FROM shifts WHERE ward = 1',
+    "SELECT relname, reloptions, relacl::text FROM pg_class WHERE relname IN ('members', 'vitals', 'events', 'shifts') ORDER BY 1",
+    "SELECT datconnlimit FROM pg_database WHERE datname = 'tenant'",
+  ],
+} as const;
+
 /** Backups leave these objects out. */
 export const folderChecks: readonly string[] = [
   'SELECT slot_name, subname FROM pg_replication_slots, pg_subscription',

@@ -1,5 +1,8 @@
 import { join } from 'node:path';
 import type { ThemisClient, ThemisError } from '@themisdb/client';
+import type { ErasureStatus } from '@themisdb/protocol';
+import { until } from '@themisdb/testing/until';
+import { sinceFormat11 } from './contents.ts';
 import type { Layout } from './layout.ts';
 
 export type Results = Readonly<Record<string, unknown>>;
@@ -41,6 +44,16 @@ export const serversFolder: string = join(releasesFolder, 'servers');
 /** The settings of a server on a data folder within an unpacked archive. */
 export function settingsFor(folder: string, data: string): Record<string, string> {
   return { engine: 'rocksdb', data: join(folder, data), 'encryption-keys': join(folder, 'secret') };
+}
+
+/** Erases the person of `sinceFormat11`, and waits for the receipt. */
+export async function erasePerson(client: ThemisClient): Promise<void> {
+  const json = sinceFormat11.erasure;
+  const { id } = await client.request<ErasureStatus>('POST', '/erasures', { json });
+  await until(
+    () => client.request<ErasureStatus>('GET', `/erasures/${id}`),
+    ({ state }) => state === 'done',
+  );
 }
 
 /** Returns the rows of each statement, or its error code. */

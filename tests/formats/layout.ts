@@ -99,6 +99,7 @@ interface KeyTables {
 function patternOf(path: string): string {
   return path
     .replace(/^(single\/data|node\d\/data|embedded)\b/, 'data')
+    .replaceAll(/[\da-f]{32}/g, '*')
     .replaceAll(/-[\da-f]{6}(?=\/|$)|-[\da-f]{16}\b/g, '-*')
     .replaceAll(/\d+/g, '#');
 }

@@ -8,8 +8,16 @@ import { join } from 'node:path';
 import { ThemisClient } from '@themisdb/client';
 import { withThresholds } from '@themisdb/testing';
 import { startTestCli } from '../../packages/cli/src/testing/cli.ts';
-import { checks, folderChecks, laterScripts, password, posts, scripts } from './contents.ts';
-import { releasesFolder, resultsOf, settingsFor, type Expected } from './fixture.ts';
+import {
+  checks,
+  folderChecks,
+  laterScripts,
+  password,
+  posts,
+  scripts,
+  sinceFormat11,
+} from './contents.ts';
+import { erasePerson, releasesFolder, resultsOf, settingsFor, type Expected } from './fixture.ts';
 
 const { version } = JSON.parse(readFileSync('packages/themisdb/package.json', 'utf8')) as {
   version: string;
@@ -68,9 +76,10 @@ await withServer(async (client, themisdb) => {
     grants: [{ role: 'admin', namespaces: ['*'] }],
   });
   adminToken = (await post<{ key: string }>('/api/admin/api-keys', { user: 'root' })).key;
-  for (const script of scripts) await client.sql(script);
+  for (const script of [...scripts, ...sinceFormat11.scripts]) await client.sql(script);
   for (const [path, body] of Object.entries(posts)) await post(path, body);
   await backUp(themisdb);
+  await erasePerson(client);
 });
 
 const expected = await withServer<Expected>(async (client, themisdb) => {
@@ -96,7 +105,7 @@ const expected = await withServer<Expected>(async (client, themisdb) => {
     password,
     token,
     onlyInFolder: await resultsOf(client, folderChecks),
-    results: await resultsOf(client, checks),
+    results: await resultsOf(client, [...sinceFormat11.checks, ...checks]),
   };
 });
 

@@ -43,7 +43,7 @@ describe.each(versions)('the data of %s', (version) => {
     await expectContents(await start(settingsFor(folder, 'data')), { ...onlyInFolder, ...results });
   });
 
-  test('a table on its two shards is still divided, and is made whole', async () => {
+  test('a divided table on its two shards stays so, and is made whole', async () => {
     const cli = await start(settingsFor((await unpack()).folder, 'data'));
     await cli.run(['login', 'root'], password);
     const run = async (statement: string): Promise<string> => {
@@ -51,9 +51,13 @@ describe.each(versions)('the data of %s', (version) => {
       expect(code, err).toBe(0);
       return out;
     };
-    expect(await run('EXPLAIN TABLE shop.customers')).toContain('scatter-gather');
-    await run('ALTER TABLE shop.customers SET (placement = whole)');
+    // 0.1.0 divided every table.
+    const divided = version === '0.1.0' ? 'shop.customers' : 'events';
+    expect(await run(`EXPLAIN TABLE ${divided}`)).toContain('scatter-gather');
+    await run(`ALTER TABLE ${divided} SET (placement = whole)`);
+    expect(await run(`EXPLAIN TABLE ${divided}`)).toContain('single shard');
     expect(await run('EXPLAIN TABLE shop.customers')).toContain('single shard');
+    if (divided === 'events') await run('ALTER TABLE events SET (placement = divided)');
     await expectContents(cli, results);
   });
 

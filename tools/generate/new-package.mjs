@@ -18,7 +18,7 @@ writeFileSync(
   `${dir}/package.json`,
   json({
     name: `@themisdb/${name}`,
-    version: '0.1.0',
+    version: '0.2.0',
     description: job,
     license: 'Apache-2.0',
     type: 'module',
@@ -32,7 +32,7 @@ writeFileSync(
     },
     files: ['dist'],
     ...(deps.length > 0 && {
-      dependencies: Object.fromEntries(deps.sort().map((d) => [`@themisdb/${d}`, '0.1.0'])),
+      dependencies: Object.fromEntries(deps.sort().map((d) => [`@themisdb/${d}`, '0.2.0'])),
     }),
   }),
 );

@@ -5,7 +5,7 @@
   <parent>
     <groupId>org.themisdb</groupId>
     <artifactId>themisdb-java</artifactId>
-    <version>0.1.0</version>
+    <version>0.2.0</version>
   </parent>
 
   <artifactId>conformance</artifactId>

@@ -5,7 +5,7 @@
 
   <groupId>org.themisdb</groupId>
   <artifactId>examples</artifactId>
-  <version>0.1.0</version>
+  <version>0.2.0</version>
 
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
@@ -16,7 +16,7 @@
     <dependency>
       <groupId>org.themisdb</groupId>
       <artifactId>themisdb</artifactId>
-      <version>0.1.0</version>
+      <version>0.2.0</version>
     </dependency>
   </dependencies>
 

@@ -25,7 +25,7 @@ const run = promisify(execFile);
 const root = join(import.meta.dirname, '../../..');
 const folder = mkdtempSync(join(tmpdir(), 'themis-install-'));
 const project = join(folder, 'project');
-const tarball = join(folder, 'themisdb-0.1.0.tgz');
+const tarball = join(folder, 'themisdb-0.2.0.tgz');
 const installed = join(project, 'node_modules/themisdb');
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
 const [embeddedSample] = samplesIn('js');
@@ -260,7 +260,7 @@ test('the client can be installed without the server', async () => {
   const cwd = join(folder, 'application');
   mkdirSync(cwd);
   writeFileSync(join(cwd, 'package.json'), '{}');
-  await run('npm', ['install', ...flags, join(folder, 'themisdb-client-0.1.0.tgz')], { cwd });
+  await run('npm', ['install', ...flags, join(folder, 'themisdb-client-0.2.0.tgz')], { cwd });
   expect(readdirSync(join(cwd, 'node_modules'))).toEqual(['.package-lock.json', '@themisdb']);
   const program = `import { ThemisClient } from '@themisdb/client';
     const client = new ThemisClient({ url: '${url}' });

@@ -37,7 +37,7 @@ from ._types import (
 )
 from .keys import Urn, parse_urn, token_of_uuid, uuid_of_key
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 __all__ = [
     "ArrowResult",

@@ -1,4 +1,6 @@
-{{- if .Values.upgradeHook }}
+{{- /* With --reuse-values, a value that the installed chart did not have is missing. */}}
+{{- $hasHook := dig "upgradeHook" true .Values.AsMap }}
+{{- if $hasHook }}
 # Stops an upgrade while a node is down, and drains and removes the surplus nodes before their pods are deleted.
 apiVersion: batch/v1
 kind: Job
@@ -18,7 +20,7 @@ kind: Job
 metadata:
   name: {{ .Release.Name }}-join-{{ .Release.Revision }}
   labels: {{- include "themisdb.labels" . | nindent 4 }}
-  {{- if not .Values.upgradeHook }}
+  {{- if not $hasHook }}
   # Under Argo CD the revision is always 1, and a job cannot be changed.
   annotations:
     argocd.argoproj.io/sync-options: Force=true,Replace=true

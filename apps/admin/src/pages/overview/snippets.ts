@@ -12,7 +12,7 @@ const published = `'themisdb'`;
  */
 export function snippets(origin: string): Readonly<Record<SnippetLanguage, string>> {
   return {
-    TypeScript: `// npm install /path/to/themisdb-0.1.0.tgz, which npm run pack makes
+    TypeScript: `// npm install /path/to/themisdb-0.2.0.tgz, which npm run pack makes
 import { ThemisClient } from ${published};
 
 const client = new ThemisClient({ url: '${origin}' });
@@ -36,7 +36,7 @@ client.sql("CREATE TABLE users (name text, born integer)")
 client.sql("INSERT INTO users VALUES ($1, $2)", ["Ada", 1815])
 
 print(client.sql("SELECT name FROM users WHERE born < $1", [1900]).rows)`,
-    Java: `// mvn install in clients/java, then org.themisdb:themisdb:0.1.0
+    Java: `// mvn install in clients/java, then org.themisdb:themisdb:0.2.0
 import java.util.Map;
 import org.themisdb.ThemisClient;
 

@@ -25,8 +25,9 @@
 // 1. A snapshot sees each entity in exactly one segment of the layout that serves it.
 // 2. The segments of the manifest, the journal and the records from `position` on together cover all entities.
 // 3. Manifests are committed one at a time, each based on the one before.
-import { concatBytes, emptyBytes, Serial } from '@themisdb/base';
+import { hasCode, concatBytes, emptyBytes, Serial } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import { keyErrors } from '../../contract/cipher.ts';
 import { ownedPrefixBytes, rangeOf } from '../../format/keys.ts';
 import type { ReadView } from '../../mvcc/read-views.ts';
 import type { RecordWrite } from '../memory/record-writes.ts';
@@ -211,6 +212,8 @@ export class OwnedIndex extends SegmentedIndex {
           else await this.#fromRecords((view, into) => this.#build(view, into));
         }
       } catch (error) {
+        // The index then waits for its key, which fails nobody who waits for it to load.
+        if (hasCode(error, ...keyErrors)) throw error;
         this.failure = error;
         this.wake();
         throw error;

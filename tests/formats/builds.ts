@@ -6,7 +6,10 @@ import { join } from 'node:path';
 
 export const root: string = join(import.meta.dirname, '../..');
 
-/** The commit of the latest release. */
+/** The commit whose build has written the last fixture. */
+export const fixtureCommit = '4947a4835';
+
+/** The commit of the release that precedes the present version. */
 export const releasedCommit = '99848d886';
 
 export const hasHistory: boolean =

@@ -74,8 +74,11 @@ export async function expectContents(
   await untilSuccess(() => database.themisdb('verify-shards'));
 }
 
-/** Defines the tests. Each gets its own copy of the folders. */
-export function testStoredData(copy: () => Promise<Stored>): void {
+/**
+ * Defines the tests. Each gets its own copy of the folders.
+ * @param dataFormat That of the build which has written them.
+ */
+export function testStoredData(copy: () => Promise<Stored>, dataFormat: number): void {
   test('its embedded folder keeps its retention, also under a server', async () => {
     const { site } = await copy();
     const program = "console.log((await db.sql('TABLE kept')).rows)";
@@ -100,9 +103,15 @@ export function testStoredData(copy: () => Promise<Stored>): void {
     const [chain] = readdirSync(site.path('scheduled'));
     const files = readdirSync(site.path(`scheduled/${chain}`));
     const single = site.single(root);
-    await expectContents(single, filled.single, clientType);
+    // From format 11 on, a folder notices that it is a copy, and leaves the backups to its original.
+    const isCopy = dataFormat > 10;
+    const { source, ...contents } = filled.single;
+    await expectContents(single, isCopy ? contents : filled.single, clientType);
+    expect((await sourceOf(single.client())) === source).toBe(!isCopy);
     await single.themisdb('backup', 'run');
-    expect(await single.themisdb('backup', 'verify')).toMatch(/\b3 backups/);
+    expect(await single.themisdb('backup', 'verify', '--source', source)).toMatch(
+      isCopy ? /\b2 backups/ : /\b3 backups/,
+    );
     expect(readdirSync(site.path(`scheduled/${chain}`))).toEqual(files);
   });
 
@@ -113,14 +122,17 @@ export function testStoredData(copy: () => Promise<Stored>): void {
     await expectContents(site.cluster(root), filled.cluster, clientType);
   });
 
-  test('a table of its cluster is still divided, and is made whole', async () => {
+  test('a table of its cluster lies as it did, and can be made whole', async () => {
     const { site, filled, clientType } = await copy();
     const cluster = site.cluster(root);
     await cluster.start();
     const plan = async (): Promise<string> =>
       JSON.stringify((await cluster.client().sql('EXPLAIN TABLE shop.customers')).rows);
-    expect(await untilSuccess(plan)).not.toContain('single shard');
-    await cluster.themisdb('rebalance', 'gather', '--table', 'shop.customers', '--wait');
+    // Format 10 has no whole tables.
+    const isDivided = dataFormat === 10;
+    expect((await untilSuccess(plan)).includes('single shard')).toBe(!isDivided);
+    if (isDivided)
+      await cluster.themisdb('rebalance', 'gather', '--table', 'shop.customers', '--wait');
     expect(await plan()).toContain('single shard');
     await expectContents(cluster, filled.cluster, clientType);
   });
@@ -137,12 +149,18 @@ export function testStoredData(copy: () => Promise<Stored>): void {
       const client = database.client();
       await untilSuccess(() => client.sql('DROP INDEX places_to_tsvector_idx'));
       expect(copies()).not.toEqual([]);
+      const untilPurges = (count: number): Promise<unknown> =>
+        until(
+          () => client.request<{ jobs: JobSummary[] }>('GET', '/api/admin/jobs'),
+          ({ jobs }) =>
+            jobs.filter(({ type, state }) => type === 'purge' && state === 'done').length === count,
+          { pauseMs: 500 },
+        );
+      // The later fixtures have encrypted a column themselves.
+      const earlier = dataFormat > 10 ? 1 : 0;
+      await untilPurges(earlier);
       await client.sql(`ALTER TABLE places SET (encryption = '{"fields": {"body": []}}')`);
-      await until(
-        () => client.request<{ jobs: JobSummary[] }>('GET', '/api/admin/jobs'),
-        ({ jobs }) => jobs.some(({ type, state }) => type === 'purge' && state === 'done'),
-        { pauseMs: 500 },
-      );
+      await untilPurges(earlier + 1);
       expect(copies()).toEqual([]);
       const { rows } = await client.sql('SELECT body FROM places WHERE id = 7');
       expect(rows).toEqual([{ body: `${plaintext}7` }]);

@@ -1,7 +1,7 @@
 // Fails if a format changes without a new version, or if a fixture changes. Every run of CI includes it.
 import { needs } from '@themisdb/testing/needs';
 import { expect, test } from 'vitest';
-import { git, hasHistory, releasedCommit, root } from './builds.ts';
+import { fixtureCommit, git, hasHistory, releasedCommit, root } from './builds.ts';
 import { copyStored, store } from './fill.ts';
 import { layoutOf, namesInSources, versionsOf, type Layout } from './layout.ts';
 import { newSite, serversFixtures } from './servers-fixture.ts';
@@ -10,12 +10,7 @@ import { newSite, serversFixtures } from './servers-fixture.ts';
  * What this build stores and the last fixture lacks. Each entry needs a version above that fixture's, and a migration if
  * earlier data lacks it (docs/internals/releasing.md). The next fixture empties the list.
  */
-const added: readonly (Partial<Layout['versions']> & { readonly part: string })[] = [
-  { cluster: 2, part: 'file downloaded/#T#.#Z-*/source' },
-  { cluster: 2, part: 'file scheduled/#T#.#Z-*/source' },
-  { cluster: 2, part: 'name revoked' },
-  { cluster: 2, part: 'name version.json' },
-];
+const added: readonly (Partial<Layout['versions']> & { readonly part: string })[] = [];
 
 const last = serversFixtures.at(-1)!.layout;
 
@@ -39,11 +34,11 @@ test('a new folder has the files and the kinds of keys of the last fixture', asy
 });
 
 test(
-  'the files that only some folders have keep the names of the last release',
+  "the files that only some folders have keep the names of the last fixture's build",
   needs("the repository's history", hasHistory),
   async () => {
     const now = { versions: await versionsOf(root), parts: namesInSources() };
-    expect(unannounced(now, namesInSources(releasedCommit))).toEqual([]);
+    expect(unannounced(now, namesInSources(fixtureCommit))).toEqual([]);
   },
 );
 

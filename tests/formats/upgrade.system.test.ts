@@ -61,7 +61,7 @@ describe('an upgrade from the last release', needs('full effort', effort === 'fu
     return { site, filled, clientType };
   }
 
-  testStoredData(copy);
+  testStoredData(copy, 10);
 
   test('the release refuses a migrated folder, and restores the backup from before', async () => {
     const { site } = await copy();

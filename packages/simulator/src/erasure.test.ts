@@ -302,23 +302,29 @@ test(
     }),
 );
 
-test('no materialized view is filled from a snapshot that precedes an erasure', longTest, () =>
-  withClinic(async ({ cluster, connect, followers, erase }) => {
-    const [early, late] = [await connect(followers[0]!), await connect(followers[1]!)];
-    await early.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM doctors');
-    const create = 'CREATE MATERIALIZED VIEW copied AS SELECT note FROM findings';
-    await late.query(`BEGIN; ${create}`);
-    await expect(erase()).rejects.toThrow('is being created or refreshed');
-    await late.query('ROLLBACK');
+test.for(['whole', 'divided'])(
+  'no materialized view is filled from a snapshot of a %s table that precedes an erasure',
+  longTest,
+  (placement) =>
+    withClinic(async ({ cluster, connect, followers, erase, sql }) => {
+      await sql(`CREATE TABLE staff (id text PRIMARY KEY) WITH (placement = ${placement});
+        INSERT INTO staff VALUES ('ann'), ('bob')`);
+      const [early, late] = [await connect(followers[0]!), await connect(followers[1]!)];
+      const create = 'CREATE MATERIALIZED VIEW copied AS TABLE staff';
+      await late.query(`BEGIN; ${create}`);
+      await expect(erase('staff', 'ann')).rejects.toThrow('is being created or refreshed');
+      await late.query('ROLLBACK');
 
-    const erasing = erase();
-    while ((await late.query('SELECT * FROM patients')).rows.length > 1) await cluster.sleep(1);
-    await expect(early.query(create)).rejects.toThrow('due to a concurrent erasure');
-    await early.query('ROLLBACK');
-    await late.query(create);
-    expect((await late.query('SELECT * FROM copied')).rows).toEqual([['cough']]);
-    await erasing;
-  }),
+      await early.query('BEGIN ISOLATION LEVEL REPEATABLE READ');
+      await early.query('SELECT count(*) FROM staff');
+      const erasing = erase('staff', 'ann');
+      while ((await late.query('TABLE staff')).rows.length > 1) await cluster.sleep(1);
+      await expect(early.query(create)).rejects.toMatchObject({ sqlstate: '40001' });
+      await early.query('ROLLBACK');
+      await erasing;
+      await early.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; ${create}; COMMIT`);
+      expect((await late.query('TABLE copied')).rows).toEqual([['bob']]);
+    }),
 );
 
 test(

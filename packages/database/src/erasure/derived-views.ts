@@ -1,8 +1,9 @@
 // A materialized view has no references, and any of its values can stem from a person. An erasure therefore takes all its earlier rows.
 import { hasCode, toHex } from '@themisdb/base';
-import { erasuresCollection, oidsIn, shownNameOf, sqlKindOf } from '@themisdb/catalog';
+import { oidsIn, shownNameOf, sqlKindOf } from '@themisdb/catalog';
 import type { References, Table } from '@themisdb/models';
-import { retryError, systemNamespace, themisError } from '@themisdb/protocol';
+import { themisError } from '@themisdb/protocol';
+import { formatTimestamp } from '@themisdb/storage';
 import type { Session } from '../session/session.ts';
 import { readErasures } from './records.ts';
 
@@ -73,18 +74,15 @@ export async function whileNoViewIsFilled<Result>(
 }
 
 /**
- * Keeps erasures away until the end of a transaction that is about to fill a materialized view.
- * @throws WRITE_CONFLICT if its snapshot still has a person who has been erased.
+ * Keeps erasures away until the end of a transaction that is about to fill a materialized view, and moves its snapshot past the last.
+ * @throws WRITE_CONFLICT if its isolation level forbids that.
  */
 export async function excludeErasures(session: Session): Promise<void> {
   const { database, namespace, schemaTransaction: transaction } = session;
   await transaction!.schema!.lockName(`erasures ${namespace}`, 'intent');
   const last = (await readErasures(database)).findLast((each) => each.namespace === namespace);
-  if (last === undefined) return;
-  const erasures = transaction!.catalog.find(systemNamespace, erasuresCollection);
-  const reader = erasures && transaction!.reader(erasures);
-  if ((await reader?.get(reader.uuidOf(last.id))) === undefined)
-    throw retryError('row changed', 'could not serialize access due to a concurrent erasure');
+  if (last !== undefined && formatTimestamp(transaction!.readTimestamp) < last.version)
+    await transaction!.schema!.advance();
 }
 
 const oidOf = ({ oid }: Table): number => oid;

@@ -201,6 +201,8 @@ export interface TransactionSchema extends SchemaEditor {
   ): Promise<CollectionInfo>;
   /** Makes the rows visible that `Migration.prepare` has written to its target in other transactions. Online rewrites switch first. */
   refresh(): Promise<void>;
+  /** Moves to the newest snapshot. @throws WRITE_CONFLICT above READ COMMITTED, if a table that was used has changed. */
+  advance(): Promise<void>;
   /** Whether the transaction has created the collection. */
   isPrivate(collectionId: number): boolean;
 }

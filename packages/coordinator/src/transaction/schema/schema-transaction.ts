@@ -350,7 +350,10 @@ export class SchemaTransaction implements TransactionSchema {
 
   async refresh(): Promise<void> {
     await this.#switchOver();
-    if (!this.hasStaged) return;
+    if (this.hasStaged) await this.advance();
+  }
+
+  async advance(): Promise<void> {
     await this.#host.lockAndValidate();
     await this.#host.refresh();
   }

@@ -32,7 +32,13 @@ import {
   type Transaction,
   type TransactionSchema,
 } from '@themisdb/storage';
-import { isDeepEqual, partialMarker, type IndexSpec } from '@themisdb/catalog';
+import {
+  entryWithOid,
+  isDeepEqual,
+  partialMarker,
+  type CollectionInfo,
+  type IndexSpec,
+} from '@themisdb/catalog';
 import {
   damaged,
   type BackedUpChange,
@@ -191,13 +197,13 @@ export class Round {
         schema.replayDefinition(own.id, unnamed, own.layout, own.indexes),
       );
     }
-    const redefine = ({ id, spec, layout, indexes }: Selected): Promise<unknown> =>
+    const redefine = ({ id, namespace, spec, layout, indexes }: Selected): Promise<unknown> =>
       statement((schema) => {
         const own = schema.catalog().byId(ids.get(id)!)!;
         const texts = indexes.map(indexText);
         return schema.replayDefinition(
           own.id,
-          spec,
+          withOwnPurge(spec, entryWithOid(catalog, namespace, spec.oid ?? 0)),
           layout,
           own.indexes.filter(
             (index) => index.state === 'ready' && texts.includes(indexText(indexSpecOf(index))),
@@ -437,4 +443,22 @@ function withoutSubscriptions(spec: Selected['spec']): Selected['spec'] {
   return sql?.database === undefined
     ? spec
     : { ...spec, sql: { ...sql, database: { ...sql.database, subscriptions: undefined } } };
+}
+
+/** A standby purges its own plaintext, whether or not the primary has finished with its files. See `Keyring.needsPurge`. */
+function withOwnPurge(
+  spec: Selected['spec'],
+  earlier: CollectionInfo | undefined,
+): Selected['spec'] {
+  const { encryption } = spec;
+  if (encryption?.keyring === undefined) return spec;
+  const { needsPurge: _, ...keyring } = encryption.keyring;
+  const needsPurge =
+    earlier !== undefined &&
+    (earlier.encryption?.keyring?.needsPurge === true ||
+      !isDeepEqual(earlier.encryption?.fields, encryption.fields));
+  return {
+    ...spec,
+    encryption: { ...encryption, keyring: { ...keyring, ...(needsPurge && { needsPurge }) } },
+  };
 }

@@ -1,5 +1,5 @@
 import { utf8Encode } from '@themisdb/base';
-import { JobRegistry } from '@themisdb/database';
+import { JobRegistry, KeyManager } from '@themisdb/database';
 import {
   memoryStateStore,
   openTestDatabase,
@@ -177,6 +177,40 @@ test(
       { transactionWritesMax: 2500 },
     ),
 );
+
+test('a standby purges the plaintext of a column, although the primary has finished before it hears of that', () =>
+  withPair(async (primary, standby) => {
+    const [ofPrimary, ofStandby] = [
+      new KeyManager(primary.db.open),
+      new KeyManager(standby.db.open),
+    ];
+    const encrypted = `(encryption = '{"fields": {"secret": []}}')`;
+    await primary.run(
+      'CREATE TABLE late (id int PRIMARY KEY, secret text)',
+      "INSERT INTO late VALUES (1, 'a')",
+    );
+    await standby.service.follow(address, false, never);
+    await primary.run(`CREATE TABLE early (secret text) WITH ${encrypted}`);
+    await standby.caughtUp();
+    expect(ofStandby.pendingPurges()).toEqual([]);
+
+    standby.fault = () => themisError('CONNECTION_FAILED', { message: 'cut' });
+    await primary.run(`ALTER TABLE late SET ${encrypted}`);
+    const purges = ofPrimary.pendingPurges();
+    await ofPrimary.endPurge(purges[0]!);
+    expect(ofPrimary.pendingPurges()).toEqual([]);
+    standby.fault = () => undefined;
+    await standby.caughtUp();
+    await primary.run("COMMENT ON TABLE late IS 'changed'");
+    await standby.caughtUp();
+    expect(ofStandby.pendingPurges()).toEqual(purges);
+
+    await ofStandby.endPurge(purges[0]!);
+    await primary.run("COMMENT ON TABLE late IS 'again'");
+    await standby.caughtUp();
+    expect(ofStandby.pendingPurges()).toEqual([]);
+    expect(await standby.contents()).toEqual(await primary.contents());
+  }));
 
 test('a standby has every model, refuses writes, and starts over if the changes are gone', () =>
   withPair(async (primary, standby) => {

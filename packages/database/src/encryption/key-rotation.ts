@@ -28,7 +28,7 @@ import {
   type Keyring,
   withServerKeys,
 } from '@themisdb/catalog';
-import type { CatalogView } from '@themisdb/storage';
+import { inSchemaTransaction, type CatalogView } from '@themisdb/storage';
 import { keyOwnerOf, keyringOf, tokenKeysOf } from './keyrings.ts';
 import { isUniqueByTokens } from './mixed-tokens.ts';
 import { rewriteStale, type ReencryptionDeps } from './rewrite-stale.ts';
@@ -117,12 +117,19 @@ export class KeyManager implements JobType<Rotation> {
     }));
   }
 
+  /** A standby ends its own purges, although it is read-only. */
   async endPurge({ keyrings }: PlaintextPurge): Promise<void> {
-    for (const { id } of this.collections())
-      await this.#change(id, (current) => {
-        const { needsPurge, ...keyring } = keyringOf(current);
-        return needsPurge && keyrings.includes(keyring.id) ? keyring : undefined;
-      });
+    for (const { id } of this.collections().filter((each) => awaitedPurgeOf(each) !== undefined))
+      await inSchemaTransaction(this.#database, { isReplay: true }, (statement) =>
+        statement(async (schema) => {
+          const current = schema.catalog().byId(id);
+          if (current === undefined || !keyrings.includes(keyringOf(current).id)) return;
+          const { needsPurge: _, ...keyring } = keyringOf(current);
+          await schema.alterCollection(current, {
+            encryption: { ...current.encryption!, keyring },
+          });
+        }),
+      );
     await this.#database.store.endPurgeOfDropped(keyrings);
   }
 

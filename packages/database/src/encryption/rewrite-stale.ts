@@ -9,7 +9,7 @@ import { rewriteStalePoints } from './rewrite-stale-points.ts';
 export interface ReencryptionDeps {
   readonly store: Store;
   readonly cipher: DocumentCipher;
-  readonly env: Pick<Env, 'clock' | 'timers' | 'foreground' | 'log'>;
+  readonly env: Env;
 }
 
 const batchRows = 100;

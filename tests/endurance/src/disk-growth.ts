@@ -6,23 +6,24 @@ const replicas = 3;
 const quietFrom = 0.7;
 
 /**
- * Compares the peaks of the disk's use in the two halves of the quiet part of a run. `unfreedMiB` is the least that it would
- * grow by if the finished jobs of the queue were never freed.
+ * Compares the disks' mean use in the two halves of the quiet part of a run. Single samples swing with every compaction.
+ * `unfreedMiB` is the least that it would grow by if the finished jobs of the queue were never freed.
+ * @param rounds Those of the queue in the whole run.
  */
-export function diskGrowthOf(samples: readonly Sample[]): { grownMiB: number; unfreedMiB: number } {
+export function diskGrowthOf(
+  samples: readonly Sample[],
+  rounds: number,
+): { grownMiB: number; unfreedMiB: number } {
   const quiet = samples.slice(Math.floor(quietFrom * samples.length));
   const [earlier, later] = [quiet.slice(0, quiet.length / 2), quiet.slice(quiet.length / 2)];
-  const rounds = (1000 * (later.at(-1)!.seconds - earlier.at(-1)!.seconds)) / queueRound.pauseMs;
-  const roundBytes = (replicas * queueRound.jobs * queueRound.jobBytes) / 2;
+  const roundBytes = replicas * queueRound.jobs * queueRound.jobBytes;
   return {
-    grownMiB: peakMiBOf(later) - peakMiBOf(earlier),
-    unfreedMiB: Math.round((rounds * roundBytes) / 2 ** 20),
+    grownMiB: Math.round(meanMiBOf(later) - meanMiBOf(earlier)),
+    unfreedMiB: Math.round((rounds * roundBytes * later.length) / samples.length / 2 ** 20),
   };
 }
 
-function peakMiBOf(samples: readonly Sample[]): number {
-  const totals = samples.map(({ nodes }) =>
-    Object.values(nodes).reduce((sum, { diskMiB }) => sum + diskMiB, 0),
-  );
-  return Math.max(...totals);
+function meanMiBOf(samples: readonly Sample[]): number {
+  const all = samples.flatMap(({ nodes }) => Object.values(nodes));
+  return all.reduce((sum, { diskMiB }) => sum + diskMiB, 0) / samples.length;
 }

@@ -76,7 +76,8 @@ async function runLoad(client: ThemisClient): Promise<number[][]> {
   }
   const operations = recorder.samples.reduce((sum, sample) => sum + sample.operations, 0);
   console.log(`${operations} operations, of which ${recorder.failures.length} failed`);
-  const { grownMiB, unfreedMiB } = diskGrowthOf(recorder.samples);
+  const rounds = acknowledged[workloads.findIndex(({ name }) => name === 'queue')]!.length;
+  const { grownMiB, unfreedMiB } = diskGrowthOf(recorder.samples, rounds);
   console.log(`the disks' use grew by ${grownMiB} MiB, while the queue removed ${unfreedMiB} MiB`);
   // A shorter run ends before the logs and the history have reached their sizes.
   if (seconds >= 3600 && grownMiB > unfreedMiB / 2) violations.push('the disks keep filling up');

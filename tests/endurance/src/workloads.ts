@@ -16,8 +16,8 @@ export interface Workload {
 
 const accounts = 20;
 const tables = 2000;
-/** The jobs of one round of the queue. Their text is hexadecimal, so it compresses to a half. */
-export const queueRound = { jobs: 20, jobBytes: 8000, pauseMs: 500 } as const;
+/** The jobs of one round of the queue. */
+export const queueRound = { jobs: 20, jobBytes: 8000 } as const;
 const firstPointMs = Date.now();
 
 const textOf = (n: number, length: number): string =>
@@ -146,7 +146,7 @@ export const workloads: readonly Workload[] = [
   },
   {
     name: 'queue',
-    pauseMs: queueRound.pauseMs,
+    pauseMs: 500,
     prepare: (client) =>
       client.sql(
         'CREATE TABLE jobs (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, round int, body text)',

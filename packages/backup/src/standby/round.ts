@@ -32,13 +32,7 @@ import {
   type Transaction,
   type TransactionSchema,
 } from '@themisdb/storage';
-import {
-  entryWithOid,
-  isDeepEqual,
-  partialMarker,
-  type CollectionInfo,
-  type IndexSpec,
-} from '@themisdb/catalog';
+import { isDeepEqual, partialMarker, type CollectionInfo, type IndexSpec } from '@themisdb/catalog';
 import {
   damaged,
   type BackedUpChange,
@@ -186,8 +180,14 @@ export class Round {
       await statement((schema) => schema.dropCollection(marker));
     const hasUsers = this.#wanted.some(({ namespace, spec }) => holdsUsers({ namespace, ...spec }));
     for (const each of catalog.namespaces().flatMap((name) => catalog.collections(name)))
-      if (isFollowed(each) && !kept.has(each.id) && (hasUsers || !holdsUsers(each)))
-        await statement((schema) => schema.dropCollection(each));
+      if (isFollowed(each) && !kept.has(each.id) && (hasUsers || !holdsUsers(each))) {
+        const marked = markedForPurge(each, this.#head);
+        if (marked !== undefined)
+          await statement((schema) =>
+            schema.replayDefinition(each.id, marked, each.layout, each.indexes),
+          );
+        await statement((schema) => schema.dropCollection(schema.catalog().byId(each.id)!));
+      }
     // A name can have passed from one collection to another.
     for (const { id, spec } of changed) {
       const own = ids.has(id) ? catalog.byId(ids.get(id)!)! : undefined;
@@ -197,13 +197,13 @@ export class Round {
         schema.replayDefinition(own.id, unnamed, own.layout, own.indexes),
       );
     }
-    const redefine = ({ id, namespace, spec, layout, indexes }: Selected): Promise<unknown> =>
+    const redefine = ({ id, spec, layout, indexes }: Selected): Promise<unknown> =>
       statement((schema) => {
         const own = schema.catalog().byId(ids.get(id)!)!;
         const texts = indexes.map(indexText);
         return schema.replayDefinition(
           own.id,
-          withOwnPurge(spec, entryWithOid(catalog, namespace, spec.oid ?? 0)),
+          withoutPurge(spec),
           layout,
           own.indexes.filter(
             (index) => index.state === 'ready' && texts.includes(indexText(indexSpecOf(index))),
@@ -445,20 +445,31 @@ function withoutSubscriptions(spec: Selected['spec']): Selected['spec'] {
     : { ...spec, sql: { ...sql, database: { ...sql.database, subscriptions: undefined } } };
 }
 
-/** A standby purges its own plaintext, whether or not the primary has finished with its files. See `Keyring.needsPurge`. */
-function withOwnPurge(
-  spec: Selected['spec'],
-  earlier: CollectionInfo | undefined,
-): Selected['spec'] {
+/** The primary's mark concerns only its own files. */
+function withoutPurge(spec: Selected['spec']): Selected['spec'] {
   const { encryption } = spec;
   if (encryption?.keyring === undefined) return spec;
   const { needsPurge: _, ...keyring } = encryption.keyring;
-  const needsPurge =
-    earlier !== undefined &&
-    (earlier.encryption?.keyring?.needsPurge === true ||
-      !isDeepEqual(earlier.encryption?.fields, encryption.fields));
-  return {
-    ...spec,
-    encryption: { ...encryption, keyring: { ...keyring, ...(needsPurge && { needsPurge }) } },
-  };
+  return { ...spec, encryption: { ...encryption, keyring } };
+}
+
+/**
+ * Encryption replaces a collection by a rewritten copy. Returns the definition with which the original asks for the purge of its
+ * plaintext, even if the primary has finished with its files, or has dropped the column or the copy. See `Keyring.needsPurge`.
+ */
+function markedForPurge(original: CollectionInfo, head: BackupHead): Selected['spec'] | undefined {
+  const { fields = {}, keyring: own } = original.encryption ?? {};
+  const copy = [...(head.schemaChanges ?? []), head]
+    .flatMap(({ collections = [] }) => collections)
+    .find(
+      ({ namespace, spec: { oid, encryption }, isHidden }) =>
+        namespace === original.namespace &&
+        oid === original.oid &&
+        isHidden !== true &&
+        encryption?.keyring !== undefined &&
+        !isDeepEqual(encryption.fields, fields),
+    );
+  if (copy === undefined) return undefined;
+  const keyring = { ...(own ?? copy.spec.encryption!.keyring!), needsPurge: true } as const;
+  return { ...specOf(original), encryption: { ...original.encryption, fields, keyring } };
 }

@@ -212,6 +212,29 @@ test('a standby purges the plaintext of a column, although the primary has finis
     expect(await standby.contents()).toEqual(await primary.contents());
   }));
 
+test.for(['DROP TABLE late', 'ALTER TABLE late DROP secret'])(
+  'a standby purges the plaintext of a column, although it hears of the encryption together with %s',
+  (drop) =>
+    withPair(async (primary, standby) => {
+      const keys = new KeyManager(standby.db.open);
+      await primary.run(
+        'CREATE TABLE late (id int PRIMARY KEY, secret text)',
+        "INSERT INTO late VALUES (1, 'a')",
+      );
+      await standby.service.follow(address, false, never);
+      await standby.caughtUp();
+
+      standby.fault = () => themisError('CONNECTION_FAILED', { message: 'cut' });
+      await primary.run(`ALTER TABLE late SET (encryption = '{"fields": {"secret": []}}')`, drop);
+      standby.fault = () => undefined;
+      await standby.caughtUp();
+      expect(keys.pendingPurges()).toMatchObject([{ namespace: 'default' }]);
+      await keys.endPurge(keys.pendingPurges()[0]!);
+      expect(keys.pendingPurges()).toEqual([]);
+      expect(await standby.contents()).toEqual(await primary.contents());
+    }),
+);
+
 test('a standby has every model, refuses writes, and starts over if the changes are gone', () =>
   withPair(async (primary, standby) => {
     const { database } = primary.db;

@@ -1,6 +1,7 @@
 import { assert, hasCode, type ValueObject } from '@themisdb/base';
 import { retryError } from '@themisdb/protocol';
 import {
+  awaitedPurgeOf,
   type AlterableSpec,
   type CollectionInfo,
   type CollectionSpec,
@@ -391,7 +392,10 @@ export class SchemaTransaction implements TransactionSchema {
       const { id, name } = own.info;
       // A staged copy that is not needed any more is left to `Migrations.recover`.
       if (own.isDropped && original === undefined) continue;
-      const { info } = own.isDropped ? original! : own;
+      // A dropped entry keeps its committed definition, unless a standby has just marked it for a purge.
+      const isMarked =
+        this.#host.state.options.isReplay === true && awaitedPurgeOf(own.info) !== undefined;
+      const { info } = own.isDropped && !isMarked ? original! : own;
       const schemaVersion = (versions.get(id) ?? 0) + 1;
       const publicVersion =
         publicVersionOf(own.info) === schemaVersion ? undefined : publicVersionOf(own.info);

@@ -228,6 +228,20 @@ export function entryWithOid(
   return (catalog.reader?.whole ?? catalog).lookup(namespace, byOid, oid)[0];
 }
 
+/** Lists what a query reads now. See `SqlView.sources`. */
+export function sourcesOf(text: StoredSql, catalog: Catalog, namespace: string): number[] {
+  const whole = catalog.reader?.whole ?? catalog;
+  const oids = new Set(oidsIn(text));
+  for (const oid of oids) {
+    const { view, partitioning } = entryWithOid(whole, namespace, oid)?.sql ?? {};
+    for (const each of view === undefined ? [] : (view.sources ?? oidsIn(view.text)))
+      oids.add(each);
+    for (const { name } of partitioning?.partitions ?? [])
+      oids.add(whole.find(namespace, name)!.oid);
+  }
+  return [...oids];
+}
+
 /** The entries on which some parts depend. */
 export function usedBy(
   parts: readonly Pick<DefinitionPart, 'texts' | 'copies'>[],

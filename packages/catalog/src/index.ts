@@ -185,6 +185,7 @@ export {
   dependentsOf,
   dependentsOfIndex,
   entryWithOid,
+  sourcesOf,
   isSameColumnType,
   dependentPartsOf,
   usedBy,

@@ -287,6 +287,11 @@ export interface SqlView {
   readonly outputs: readonly string[];
   /** Set for a materialized view that cannot be read until it is refreshed. */
   readonly isUnpopulated?: boolean | undefined;
+  /**
+   * The oids of all that a materialized view has read when it was filled, also through views and as partitions. Its text may no longer
+   * lead to them, since a view can be replaced and a partition detached. Version 0.1.0 did not record them.
+   */
+  readonly sources?: readonly number[] | undefined;
 }
 
 /** The numbers are in decimal notation, because they can have 64 bits. */

@@ -302,6 +302,32 @@ test(
     }),
 );
 
+test(
+  'an erasure finds the materialized views whose queries no longer lead to the person',
+  longTest,
+  () =>
+    withClinic(async (clinic) => {
+      const { sql, erase } = clinic;
+      await sql(`CREATE VIEW shown AS SELECT note FROM visits;
+      CREATE MATERIALIZED VIEW replaced AS TABLE shown;
+      CREATE MATERIALIZED VIEW nested AS TABLE replaced;
+      CREATE TABLE calls (year int, patient text REFERENCES patients) PARTITION BY LIST (year);
+      CREATE TABLE old_calls PARTITION OF calls DEFAULT;
+      INSERT INTO calls VALUES (2020, '${ada}');
+      CREATE MATERIALIZED VIEW detached AS TABLE calls;
+      CREATE VIEW names AS SELECT name FROM doctors;
+      CREATE MATERIALIZED VIEW unrelated AS TABLE names`);
+      await sql(`CREATE OR REPLACE VIEW shown AS SELECT text '' AS note;
+      ALTER TABLE calls DETACH PARTITION old_calls`);
+      for (const view of ['replaced', 'nested', 'detached']) {
+        await expect(erase()).rejects.toThrow(new RegExp(`of the person: [^;]*${view}`));
+        await sql(`REFRESH MATERIALIZED VIEW ${view} WITH NO DATA`);
+      }
+      await clinic.receiptOf(await erase());
+      await expectPurged(clinic);
+    }),
+);
+
 test.for(['whole', 'divided'])(
   'no materialized view is filled from a snapshot of a %s table that precedes an erasure',
   longTest,

@@ -7,6 +7,7 @@ import {
   type CollectionInfo,
   type CollectionSpec,
   type ColumnId,
+  type SqlDefinition,
   type StoredRange,
   bySchema,
   sqlSchemaOf,
@@ -86,6 +87,13 @@ export function relinked(
       ? { ...user, collation: { ...user.collation, oid: newOid(user.collation.oid) } }
       : user;
   const { columns, sql } = changed;
+  const inView = (definition: SqlDefinition): SqlDefinition =>
+    definition.kind === 'materialized view'
+      ? {
+          ...definition,
+          view: { ...definition.view, sources: definition.view.sources?.map(newOid) },
+        }
+      : definition;
   return {
     ...spec,
     ...changed,
@@ -93,7 +101,7 @@ export function relinked(
       column.sql ? { ...column, sql: inUser(column.sql) } : column,
     ),
     sql: sql && {
-      ...sql,
+      ...inView(sql),
       indexes: sql.indexes?.map((index) => ({ ...index, keys: index.keys.map(inUser) })),
     },
   };

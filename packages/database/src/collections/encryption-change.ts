@@ -83,12 +83,15 @@ export function mustAllowEncryption(
     );
 }
 
-/** Finds a materialized view that may read a table: directly, through its ancestors or views, or through any function. */
+/** Finds a materialized view that may read a table, or has read it: directly, through its ancestors or views, or through any function. */
 function findCopy(table: CollectionInfo, catalog: Catalog): CollectionInfo | undefined {
-  const sources = catalog
-    .collections(table.namespace)
-    .filter(({ sql }) => sql?.routine !== undefined);
+  const all = catalog.collections(table.namespace);
+  const sources = all.filter(({ sql }) => sql?.routine !== undefined);
   for (let each: CollectionInfo | undefined = table; each; each = parentOf(each, catalog))
     sources.push(each);
-  return allDependentsOf(sources, catalog).find((each) => sqlKindOf(each) === 'materialized view');
+  const oids = new Set(sources.map(({ oid }) => oid));
+  return (
+    allDependentsOf(sources, catalog).find((each) => sqlKindOf(each) === 'materialized view') ??
+    all.find(({ sql }) => sql?.view?.sources?.some((oid) => oids.has(oid)))
+  );
 }

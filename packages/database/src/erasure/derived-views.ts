@@ -27,8 +27,16 @@ export function viewsDerivedFrom(
   const reached = new Set([...tables].flatMap((each) => references.lineOf(each)).map(oidOf));
   // A function can read any table, and so may an object that is gone.
   const harmless = new Set(objects.filter(({ sql }) => sql?.routine === undefined).map(oidOf));
-  const readsPerson = ({ sql }: Table): boolean =>
-    oidsIn(sql!.view!.text).some((oid) => reached.has(oid) || !harmless.has(oid));
+  const changeable = new Set(
+    objects.filter(({ sql }) => sql?.view ?? sql?.partitioning).map(oidOf),
+  );
+  const readsPerson = (view: Table): boolean => {
+    const { text, sources, isUnpopulated } = view.sql!.view!;
+    const isUnrecorded = isMaterialized(view) && isUnpopulated !== true && sources === undefined;
+    return [...oidsIn(text), ...(sources ?? [])].some(
+      (oid) => reached.has(oid) || !harmless.has(oid) || (isUnrecorded && changeable.has(oid)),
+    );
+  };
   for (let before = -1; reached.size !== before;) {
     before = reached.size;
     for (const view of views) if (readsPerson(view)) reached.add(view.oid);

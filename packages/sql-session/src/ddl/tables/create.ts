@@ -1,6 +1,7 @@
 import {
   encryptionOf,
   isTemporary,
+  sourcesOf,
   sqlNameOf,
   sqlSchemaOf,
   type CollectionInfo,
@@ -388,10 +389,11 @@ async function populate(
     skipData === true
       ? undefined
       : await roles.restrictedTo(table, () => ddl.run(ddl.parseStored(insert)));
+  const sources = filled && sourcesOf(view.text, ddl.session.schema.catalog(), table.namespace);
   await ddl.redefine(ddl.collections.get(table.name), {
     sql: {
       kind: 'materialized view',
-      view: { ...view, isUnpopulated: filled === undefined },
+      view: { ...view, isUnpopulated: filled === undefined, sources },
       isRefreshing: undefined,
       tuning,
     },

@@ -75,6 +75,12 @@ test.for([
     /materialized view m/,
   ],
   [
+    `CREATE VIEW v AS SELECT ssn FROM t; CREATE MATERIALIZED VIEW m AS TABLE v;
+     CREATE OR REPLACE VIEW v AS SELECT text '' AS ssn`,
+    { ssn: [] },
+    /materialized view m/,
+  ],
+  [
     `CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
      CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()`,
     { ssn: [] },

@@ -32,7 +32,7 @@ import {
   type Transaction,
   type TransactionSchema,
 } from '@themisdb/storage';
-import { isDeepEqual, partialMarker, type CollectionInfo, type IndexSpec } from '@themisdb/catalog';
+import { isDeepEqual, partialMarker, type IndexSpec } from '@themisdb/catalog';
 import {
   damaged,
   type BackedUpChange,
@@ -45,6 +45,7 @@ import type { Selected } from '../restore/selection.ts';
 import { applyWrites, CollectionSink, type Write } from '../restore/sinks.ts';
 import { CollectionHistory, Timeline } from '../restore/timeline.ts';
 import { isFollowed } from '../snapshot/backup.ts';
+import { markedForPurge, withoutPurge } from './own-purges.ts';
 import { writeState, type Position, type StandbyState, advancePosition } from './state.ts';
 
 export interface RoundDeps {
@@ -179,9 +180,10 @@ export class Round {
     if (marker !== undefined && !leavesGap(this.#head))
       await statement((schema) => schema.dropCollection(marker));
     const hasUsers = this.#wanted.some(({ namespace, spec }) => holdsUsers({ namespace, ...spec }));
+    const hasMissedChanges = this.#head.kind === 'full' || this.#position?.gap !== undefined;
     for (const each of catalog.namespaces().flatMap((name) => catalog.collections(name)))
       if (isFollowed(each) && !kept.has(each.id) && (hasUsers || !holdsUsers(each))) {
-        const marked = markedForPurge(each, this.#head);
+        const marked = markedForPurge(each, this.#head, hasMissedChanges);
         if (marked !== undefined)
           await statement((schema) =>
             schema.replayDefinition(each.id, marked, each.layout, each.indexes),
@@ -443,33 +445,4 @@ function withoutSubscriptions(spec: Selected['spec']): Selected['spec'] {
   return sql?.database === undefined
     ? spec
     : { ...spec, sql: { ...sql, database: { ...sql.database, subscriptions: undefined } } };
-}
-
-/** The primary's mark concerns only its own files. */
-function withoutPurge(spec: Selected['spec']): Selected['spec'] {
-  const { encryption } = spec;
-  if (encryption?.keyring === undefined) return spec;
-  const { needsPurge: _, ...keyring } = encryption.keyring;
-  return { ...spec, encryption: { ...encryption, keyring } };
-}
-
-/**
- * Encryption replaces a collection by a rewritten copy. Returns the definition with which the original asks for the purge of its
- * plaintext, even if the primary has finished with its files, or has dropped the column or the copy. See `Keyring.needsPurge`.
- */
-function markedForPurge(original: CollectionInfo, head: BackupHead): Selected['spec'] | undefined {
-  const { fields = {}, keyring: own } = original.encryption ?? {};
-  const copy = [...(head.schemaChanges ?? []), head]
-    .flatMap(({ collections = [] }) => collections)
-    .find(
-      ({ namespace, spec: { oid, encryption }, isHidden }) =>
-        namespace === original.namespace &&
-        oid === original.oid &&
-        isHidden !== true &&
-        encryption?.keyring !== undefined &&
-        !isDeepEqual(encryption.fields, fields),
-    );
-  if (copy === undefined) return undefined;
-  const keyring = { ...(own ?? copy.spec.encryption!.keyring!), needsPurge: true } as const;
-  return { ...specOf(original), encryption: { ...original.encryption, fields, keyring } };
 }

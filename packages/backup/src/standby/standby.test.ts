@@ -203,36 +203,45 @@ test('a standby purges the plaintext of a column, although the primary has finis
     await standby.caughtUp();
     await primary.run("COMMENT ON TABLE late IS 'changed'");
     await standby.caughtUp();
-    expect(ofStandby.pendingPurges()).toEqual(purges);
+    expect(ofStandby.pendingPurges()).toMatchObject([{ namespace: 'default' }]);
 
-    await ofStandby.endPurge(purges[0]!);
+    await ofStandby.endPurge(ofStandby.pendingPurges()[0]!);
     await primary.run("COMMENT ON TABLE late IS 'again'");
     await standby.caughtUp();
     expect(ofStandby.pendingPurges()).toEqual([]);
     expect(await standby.contents()).toEqual(await primary.contents());
   }));
 
-test.for(['DROP TABLE late', 'ALTER TABLE late DROP secret'])(
-  'a standby purges the plaintext of a column, although it hears of the encryption together with %s',
-  (drop) =>
-    withPair(async (primary, standby) => {
-      const keys = new KeyManager(standby.db.open);
-      await primary.run(
-        'CREATE TABLE late (id int PRIMARY KEY, secret text)',
-        "INSERT INTO late VALUES (1, 'a')",
-      );
-      await standby.service.follow(address, false, never);
-      await standby.caughtUp();
+const encryptLate = `ALTER TABLE late SET (encryption = '{"fields": {"secret": []}}')`;
 
-      standby.fault = () => themisError('CONNECTION_FAILED', { message: 'cut' });
-      await primary.run(`ALTER TABLE late SET (encryption = '{"fields": {"secret": []}}')`, drop);
-      standby.fault = () => undefined;
-      await standby.caughtUp();
-      expect(keys.pendingPurges()).toMatchObject([{ namespace: 'default' }]);
-      await keys.endPurge(keys.pendingPurges()[0]!);
-      expect(keys.pendingPurges()).toEqual([]);
-      expect(await standby.contents()).toEqual(await primary.contents());
-    }),
+test.for([
+  [1, 'lags', [encryptLate, 'DROP TABLE late']],
+  [1, 'lags', [encryptLate, 'ALTER TABLE late DROP secret']],
+  [0, 'lags', ['DROP TABLE late']],
+  [1, 'starts over', [encryptLate]],
+  [1, 'starts over', [encryptLate, 'DROP TABLE late']],
+  [1, 'starts over', [encryptLate, 'ALTER TABLE late DROP secret, ADD secret text']],
+  [0, 'starts over', ['ALTER TABLE late RENAME secret TO known', 'ALTER TABLE late ADD more int']],
+] as const)('a standby runs %i purges if it %s after %j', ([count, kind, statements]) =>
+  withPair(async (primary, standby) => {
+    const keys = new KeyManager(standby.db.open);
+    await primary.run(
+      'CREATE TABLE late (id int PRIMARY KEY, secret text)',
+      "INSERT INTO late VALUES (1, 'a')",
+    );
+    await standby.service.follow(address, false, never);
+    await standby.caughtUp();
+
+    standby.fault = () => themisError('CONNECTION_FAILED', { message: 'cut' });
+    await primary.run(...statements);
+    const errors = kind === 'lags' ? [] : [themisError('CHANGES_TRIMMED', { message: 'gone' })];
+    standby.fault = () => errors.pop();
+    await standby.caughtUp();
+    expect(keys.pendingPurges()).toHaveLength(count);
+    for (const purge of keys.pendingPurges()) await keys.endPurge(purge);
+    expect(keys.pendingPurges()).toEqual([]);
+    expect(await standby.contents()).toEqual(await primary.contents());
+  }),
 );
 
 test('a standby has every model, refuses writes, and starts over if the changes are gone', () =>

@@ -353,6 +353,24 @@ test.for(['whole', 'divided'])(
     }),
 );
 
+test('a frozen leader delays an erasure, and is not taken for a materialized view', longTest, () =>
+  withClinic(async ({ cluster, connect, sql }) => {
+    await sql('CREATE TABLE staff (id int PRIMARY KEY)');
+    await sql('INSERT INTO staff SELECT generate_series(0, 5)');
+    for (let id = 0; id < 6; id++) {
+      const { scheduler } = cluster.servers[id % 3]!.env;
+      const other = await connect(cluster.servers[(id + 1) % 3]!);
+      const erasing = other.query(`SELECT themis_erase('staff', '${id}')`);
+      await cluster.sleep(id);
+      scheduler.pause();
+      await cluster.sleep(1100);
+      scheduler.resume();
+      await erasing;
+    }
+    expect(await sql('TABLE staff')).toEqual([]);
+  }),
+);
+
 test(
   'every restore leaves out the earlier versions, and the chain of backups continues',
   longTest,

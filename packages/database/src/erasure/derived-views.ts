@@ -1,13 +1,13 @@
 // A materialized view has no references, and any of its values can stem from a person. An erasure therefore takes all its earlier rows.
-import { hasCode, toHex } from '@themisdb/base';
+import { toHex } from '@themisdb/base';
 import { oidsIn, shownNameOf, sqlKindOf } from '@themisdb/catalog';
 import type { References, Table } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import { formatTimestamp } from '@themisdb/storage';
+import { formatTimestamp, type LockWaitListener } from '@themisdb/storage';
 import type { Session } from '../session/session.ts';
 import { readErasures } from './records.ts';
 
-const lockWaitMs = 1000;
+const blockedMsMax = 1000;
 
 /**
  * Finds the materialized views that may have data of a person.
@@ -63,18 +63,19 @@ export async function whileNoViewIsFilled<Result>(
 ): Promise<Result> {
   const lockSession = `erasure-${toHex(env.random.bytes(8))}`;
   const holder = store.begin({ isolation: 'read committed', lockSession, namespace });
-  try {
-    try {
-      await holder.locks!.runStatement(
-        () => holder.schema!.lockName(`erasures ${namespace}`, 'share'),
-        { signal: caller.signal, timeoutMs: lockWaitMs },
-      );
-    } catch (error) {
-      if (!hasCode(error, 'SQL_INVALID_STATE')) throw error;
+  // A timeout would also blame a view for a slow leader, so only the time behind another session counts.
+  let blockedMs = 0;
+  const onWait: LockWaitListener = (blockers, waitedMs) => {
+    if (blockers.length > 0 && (blockedMs += waitedMs) >= blockedMsMax)
       throw themisError('BAD_REQUEST', {
         message: `a materialized view of ${namespace} is being created or refreshed; erase when that transaction has ended`,
       });
-    }
+  };
+  try {
+    await holder.locks!.runStatement(
+      () => holder.schema!.lockName(`erasures ${namespace}`, 'share'),
+      { signal: caller.signal, onWait },
+    );
     return await work();
   } finally {
     holder.rollback();

@@ -23,7 +23,7 @@ export type LockMode =
 export type WaitPolicy = 'wait' | 'nowait' | 'skip locked';
 
 /**
- * Called twice a second during a wait for a lock, and without blockers at its end.
+ * Called twice a second during a wait for a lock, and without blockers at its end. It can end the wait by throwing.
  * @param blockers The sessions that are in the way.
  * @param waitedMs The time since the last call of this wait.
  */

@@ -27,6 +27,7 @@ async function withFetch(
     /** Makes fetches fail after their entry. */
     readonly breakNext: () => void;
   }) => Promise<void>,
+  keepsFiles = true,
 ): Promise<void> {
   const env = makeSimEnv(1);
   const fetches: Fetch[] = [];
@@ -40,7 +41,7 @@ async function withFetch(
       yield encodeHead({ id: request.id!, index: Number(request.id), term: 1, confState });
       await env.timers.sleep(10, signal);
       if (request.after === undefined)
-        yield encodeChunk(sentRun([{ key: Uint8Array.of(1), value: Uint8Array.of(2) }]));
+        yield encodeChunk(sentRun([{ key: Uint8Array.of(1), value: new Uint8Array(20_000) }]));
       if (breaks) throw new Error('the connection broke');
       // Data that has already arrived is still read.
       await env.timers.sleep(10);
@@ -52,7 +53,7 @@ async function withFetch(
   } as unknown as RawNode;
   const fetching = new SnapshotFetch({
     env,
-    machine: { keepsFile: () => true } as never,
+    machine: { keepsFile: () => keepsFiles } as never,
     shard: 1,
     transport: transport as RaftTransport,
     step: (run) => run(core),
@@ -119,3 +120,15 @@ test('nothing is fetched during an installation or delivered after closing', () 
     await env.timers.sleep(1000);
     expect(told).toEqual([]);
   }));
+
+test.for([
+  { keepsFiles: true, share: 1 },
+  { keepsFiles: false, share: 2 / 3 },
+])('the progress leaves room for the installation only if that copies: %o', (given) =>
+  withFetch(async ({ env, fetching, told, announce }) => {
+    env.disk.slowDown(1000);
+    announce(5);
+    while (told.length === 0) await env.timers.sleep(100);
+    expect(fetching.receivedShare).toBeCloseTo(given.share, 1);
+  }, given.keepsFiles),
+);

@@ -14,8 +14,8 @@ interface Incoming {
   busyMs: number;
 }
 
-/** Installing a chunk reads and links it, which takes about this many times as long as storing it. */
-const installCost = 0.5;
+/** Copying a chunk into the engine takes about this many times as long as storing it. */
+const copyCost = 0.5;
 
 /**
  * Downloads the snapshot that a leader announces, before the core sees the announcement. A newer
@@ -43,7 +43,8 @@ export class SnapshotFetch {
   get receivedShare(): number | undefined {
     if (this.#incoming === undefined) return undefined;
     const { snapshot, totalMs, busyMs } = this.#incoming;
-    const weight = totalMs === 0 ? 1 : totalMs / (totalMs + installCost * busyMs);
+    const installMs = copyCost * snapshot.copiedShare * busyMs;
+    const weight = totalMs === 0 ? 1 : totalMs / (totalMs + installMs);
     return (
       weight * snapshot.share +
       (1 - weight) * Math.min(1, this.#installedBytes / Math.max(1, snapshot.bytes))

@@ -71,6 +71,11 @@ export class IncomingSnapshot {
     return this.#runBytes;
   }
 
+  /** The part of `bytes` that an installation has to copy. It only links the other runs, which are files of their own. */
+  get copiedShare(): number {
+    return Math.min(1, this.#position / Math.max(1, this.#runBytes));
+  }
+
   /** Resolves with the snapshot's header once the whole snapshot is durable. */
   async fetch(transport: SnapshotSource, from: number, signal: AbortSignal): Promise<SnapshotHead> {
     try {

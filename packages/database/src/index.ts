@@ -213,6 +213,7 @@ export {
   erasuresInState,
   readErasureRecords,
   readErasures,
+  stampOfErasures,
   summaryOf as summaryOfErasure,
   timeOfErasure,
   type Erasure,

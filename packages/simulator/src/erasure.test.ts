@@ -372,6 +372,27 @@ test('a frozen leader delays an erasure, and is not taken for a materialized vie
 );
 
 test(
+  'an erasure proceeds although the leader of the jobs has no replica of its record',
+  longTest,
+  () =>
+    withSqlCluster({ nodes: 5, shards: 5 }, async ({ cluster, leader, connect }) => {
+      const sql = await connect(leader);
+      const states = async (): Promise<string[]> =>
+        (
+          await cluster.client().request<{ erasures: ErasureStatus[] }>('GET', '/erasures')
+        ).erasures.map(({ state }) => state);
+      await sql.query('INSERT INTO t SELECT generate_series(4, 6), 0');
+      for (let id = 1; id <= 6; id++) {
+        await sql.query(`SELECT themis_erase('t', '${id}')`);
+        for (let seconds = 0; seconds < 120 && (await states()).at(-1) !== 'done'; seconds++)
+          await cluster.sleep(1000);
+        await cluster.sleep(1000);
+      }
+      expect(await states()).toEqual(Array(6).fill('done'));
+    }),
+);
+
+test(
   'every restore leaves out the earlier versions, and the chain of backups continues',
   longTest,
   () =>

@@ -116,6 +116,15 @@ export async function readErasures(database: OpenDatabase, id?: string): Promise
     }));
 }
 
+/** Returns a text that changes with every new erasure, without reading the records. */
+export async function stampOfErasures({ store }: OpenDatabase): Promise<string> {
+  const { result } = await runTransaction(store, { readOnly: true }, async (transaction) => {
+    const collection = transaction.catalog.find(systemNamespace, erasuresCollection);
+    return collection && `${collection.id} ${await transaction.reader(collection).count()}`;
+  });
+  return result ?? '';
+}
+
 export function timeOfErasure({ version }: ListedErasure): number {
   return msOfTimestamp(BigInt(`0x${version}`));
 }

@@ -6,6 +6,7 @@ import {
   changeErasureRecord,
   erasuresInState,
   readErasureRecords,
+  stampOfErasures,
   summaryOfErasure,
   timeOfErasure,
   type Erasure,
@@ -20,6 +21,8 @@ import { issueReceipt } from './erasure-receipts.ts';
 import { purgeAllNodes } from './node-purges.ts';
 
 const pollMs = 1000;
+/** A look for new erasures asks every shard, so a large cluster looks less often. */
+const lookMsPerShard = 50;
 /** A connected subscriber gets this long to confirm the removal. The purge then takes the events that it still needs. */
 const subscriberGraceMs = 60_000;
 
@@ -35,8 +38,9 @@ export class ErasureJobs {
   readonly #services: () => Services;
   /** The stages that have work. A job ends its stage only after it has found none. */
   readonly #due = new Set<Stage>();
-  /** The state of the collection of erasures at the last look. */
+  /** The stamp of the erasures when all were last found complete. */
   #seen = '';
+  #nextLookMs = 0;
 
   constructor(services: () => Services) {
     this.#services = services;
@@ -44,17 +48,17 @@ export class ErasureJobs {
 
   /** Looks for unfinished erasures. The leader of shard 1 calls this periodically. */
   async watch(): Promise<void> {
-    const { database } = this.#services();
-    const { store } = database;
-    const collection = store.catalog().find(systemNamespace, erasuresCollection);
-    if (collection === undefined) return;
-    const state = `${collection.id} ${store.statistics.approximateCount(collection)}`;
-    if (state === this.#seen) return;
+    const { database, data, env } = this.#services();
+    if (database.store.catalog().find(systemNamespace, erasuresCollection) === undefined) return;
+    if (env.clock.monotonicMs() < this.#nextLookMs) return;
+    this.#nextLookMs = env.clock.monotonicMs() + lookMsPerShard * data.shardCount;
+    const stamp = await stampOfErasures(database);
+    if (stamp === this.#seen) return;
     const stages = new Set<Stage>();
     for (const stage of ['erasing', 'purging'] as const)
       if ((await erasuresInState(database, stage)).length > 0) stages.add(stage);
     for (const stage of stages) this.#due.add(stage);
-    if (stages.size === 0) this.#seen = state;
+    if (stages.size === 0) this.#seen = stamp;
   }
 
   #typeOf(name: string, stage: Stage, description: string): JobType<null> {

@@ -210,6 +210,7 @@ const topics: readonly Topic[] = [
       ['Failover from a killed leader, p99', 'failover', 'killed, p99'],
       ['Failover from a frozen leader, p99', 'failover', 'frozen, p99'],
       ['Delay of 10,000 live queries, p99', 'live', 'update after its write was acknowledged, p99'],
+      ['CPU time of a write that concerns none of them', 'live', 'unrelated write: CPU time'],
     ],
   },
   {

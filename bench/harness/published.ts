@@ -511,11 +511,13 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Streams and other APIs',
-    text: '`live` has 10,000 subscriptions and 200 writes a second on three nodes. `followers` runs at half the peak write rate.',
+    text: '`live` has 10,000 subscriptions and 200 writes a second on three nodes. A write that concerns none of them is compared with one on an equal cluster whose subscriptions have ended, in alternating turns. `followers` runs at half the peak write rate.',
     workloads: {
       live: {
         'update after its write was acknowledged, p99': { value: 100 },
         'heap per subscription': { value: 10 },
+        'unrelated write: CPU time': {},
+        'unrelated write: calls': {},
       },
       'api-cost': {
         'GraphQL against AQL, one row': { value: 1.5 },
@@ -528,12 +530,15 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Operations',
-    text: 'Data moves while clients write. Backups count CPU time, against `pg_basebackup` and `pg_restore`. `restart` follows `kill -9`.',
+    text: 'Data moves while clients write. A move’s estimate of the time left leaves out the final catching up with those writes, which takes a second or two. Backups count CPU time, against `pg_basebackup` and `pg_restore`. `restart` follows `kill -9`.',
     workloads: {
       'replica-move': {
         rate: { value: 100 },
         'throughput lost': { value: 5 },
         'p99 of writes, against the usual': { value: 2 },
+        'error of the time left, at 25 %': {},
+        'error of the time left, at 50 %': {},
+        'error of the time left, at 75 %': {},
       },
       'replica-move-fast': { rate: { value: 100 } },
       'replica-move-slow': { rate: {}, 'throughput lost': { value: 1 } },

@@ -203,7 +203,7 @@ const topics: readonly Topic[] = [
   },
   {
     title: 'Several replicas',
-    text: 'A write waits for syncs on two of three nodes. A failover lasts until a client’s next write succeeds. In other runs, a failover after a kill took up to 1.2 s, and live queries up to 60 ms.',
+    text: 'A write waits for syncs on two of three nodes. A failover lasts until a client’s next write succeeds. After a kill, its median is 0.3 s, and the p99 is that of the slowest of eight kills.',
     cases: [
       ['Writes, one at a time', 'replicated-write', '1 in flight at the leader'],
       ['Writes, 64 at once', 'replicated-write', '64 in flight at the leader'],

@@ -428,13 +428,20 @@ export class RaftReplica implements Replica {
     group.activity.forget(id);
     if (timing.leaseMs > 0 || id !== state.leader || state.leading !== undefined) return;
     const sinceMs = env.clock.monotonicMs();
-    env.timers.after(timing.heartbeatMs * (0.25 + env.random.float()), () => {
+    const { term } = state;
+    const tryCampaign = (): boolean => {
       const isActiveAgain = group.activity.isActiveSince(id, sinceMs);
-      if (isActiveAgain || state.leader !== id || this.#context.isStopped) return;
+      if (isActiveAgain || state.term !== term || this.#context.isStopped) return false;
       this.#context.step((core) => {
         core.forgetLeader();
         core.campaign();
       });
+      return true;
+    };
+    env.timers.after(timing.heartbeatMs * (0.25 + env.random.float()), () => {
+      // Peers ignore this pre-vote until they have forgotten the leader too, and their own fails if their log is
+      // shorter. All of them have forgotten it after one more interval.
+      if (tryCampaign()) env.timers.after(timing.heartbeatMs, tryCampaign);
     });
   }
 

@@ -61,6 +61,24 @@ test.each(sampleByEffort([131, 132, 133, 134], 1))(
     }),
 );
 
+test.each([141, 142, 143, 144])(
+  'a broken connection also shortens the election if only one follower has the last entry, seed %i',
+  (seed) =>
+    withTrio(seed, async (group, leader) => {
+      const { nodeId } = leader;
+      const [ahead, behind] = othersThan(leader) as [number, number];
+      group.cutOneWay(nodeId, behind);
+      await put(leader, 'k', 1);
+      group.crash(nodeId);
+      await group.sleep(2);
+      group.hangUp(nodeId);
+      const startMs = group.scheduler.nowMs;
+      await group.until(() => group.replica(ahead).status().role === 'leader');
+      // The second campaign begins within 2.25 heartbeat intervals.
+      expect(group.scheduler.nowMs - startMs).toBeLessThan(600);
+    }),
+);
+
 test('a connection that breaks and recovers does not depose a live leader', longTest, () =>
   withTrio(135, async (group, leader) => {
     const { term } = leader.status();

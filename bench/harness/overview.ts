@@ -254,7 +254,8 @@ const topics: readonly Topic[] = [
 
 const introduction = `# Performance
 
-Servers and clients shared one machine with two cores, and runs can differ by a third or more.`;
+Servers and clients shared one machine with two cores, and runs can differ by a third or more. Some workloads ran on a processor that is
+two to three times slower than that of the others, so compare a figure with its peer, and not with another workload.`;
 
 const overview = `## All workloads at a glance
 

@@ -20,6 +20,7 @@ The project's own targets, beside the latest measurements. [Performance](../../d
 
 A ratio above 1 favours ThemisDB. A target without a unit is a ratio.
 **Missed targets are bold.** All processes share one small machine, so runs can differ by a third or more.
+The processors of one name differ up to threefold, so only ratios can be compared between commits.
 **A node has one process, except in \`processes\`.**
 
 To repeat a row, [run](../README.md) \`npm run bench -- WORKLOAD\` with [the options below](#measurements).`;

@@ -8,7 +8,7 @@ import { sum } from '../../harness/percentiles.ts';
 import { psql, run, sqlUrlOf } from '../../harness/programs.ts';
 import { startThemis } from '../../harness/themis.ts';
 import { ours, type Context, type Result, type Workload } from '../../harness/workload.ts';
-import { familyCpuSeconds } from '../../harness/cpu-time.ts';
+import { familyCpuSeconds, untilQuiet } from '../../harness/cpu-time.ts';
 import { startPostgres } from '../../peers/postgres.ts';
 
 export const backup: Workload = {
@@ -61,10 +61,12 @@ async function* ofThemis(
       await collection.createIndex({ fields: ['amount'] });
       await collection.import(createReadStream(documents));
     }
-    // A restart empties the caches, and ends the background work of the load.
+    // A restart empties the caches. The background work that follows it is no part of the backup.
     await server.stop();
     server.start();
     await server.untilReady();
+    await sleep(2000);
+    await untilQuiet(server.pid!);
     yield await job('full backup', '', { full: true });
     if (documents !== undefined) {
       const before = familyCpuSeconds(process.pid);

@@ -31,8 +31,8 @@ interface Layout {
   readonly tables?: 'divided' | 'keyed';
 }
 
+const loneLayout: Layout = { nodes: 1, shards: 1 };
 const layouts: readonly Layout[] = [
-  { nodes: 1, shards: 1 },
   { nodes: 3, shards: 1 },
   { nodes: 3, shards: 8 },
   { nodes: 3, shards: 8, tables: 'divided' },
@@ -44,8 +44,8 @@ const nameOf = ({ nodes, shards, tables }: Layout): string =>
   `${nodes}x${shards}${tables === undefined ? '' : `-${tables}`}`;
 /** On more nodes, counting round trips takes too long, and so do transactions that all have one leader. */
 const fewNodes = 5;
-/** Every ratio depends on the lone node, which is therefore measured for longer. */
-const loneFactor = 2;
+/** A node that has been idle for minutes has shrunk its heap, and has lost some of its optimized code. */
+const wakingSeconds = 1;
 /** Counting holds messages for a long time, and a node that suspects its peers sends further ones. */
 const countingElectionMs = 5000;
 const [peerWarmUp, peerSeconds] = [1, 2];
@@ -53,6 +53,10 @@ const [peerWarmUp, peerSeconds] = [1, 2];
 interface Measured {
   readonly time: Costs;
   readonly calls: Costs;
+}
+
+interface Compared extends Measured {
+  readonly loneTime: Costs;
 }
 
 export const clusterSql: Workload = {
@@ -64,8 +68,7 @@ export const clusterSql: Workload = {
     const chosen = layouts.filter((each) => only.includes(nameOf(each)));
     const wanted = chosen.length > 0 ? chosen : layouts;
     if (!only.includes('costs'))
-      for (const layout of wanted)
-        if (layout.nodes > 1 && layout.nodes <= fewNodes) yield* counts(layout, context);
+      for (const layout of wanted) if (layout.nodes <= fewNodes) yield* counts(layout, context);
     if (!only.includes('counts')) yield* costs(wanted, context);
   },
 };
@@ -146,44 +149,81 @@ async function syncsOf(
 async function* costs(wanted: readonly Layout[], context: Context): AsyncGenerator<Result> {
   await install(join(context.inputs, 'applications'));
   const { application, peerCosts } = await measurePostgres(context);
-  let lone: Measured | undefined;
-  for (const layout of wanted) {
-    const cluster = await start(layout, context);
-    try {
-      const servers = cluster.nodes.map((node) => ({ url: sqlUrlOf(node), pid: node.pid! }));
-      const [{ url }, isKeyed] = [servers[0]!, layout.tables === 'keyed'];
-      if (!isKeyed) await application.loadInto(url);
-      await createTables(url, layout.nodes * context.clients);
-      if (isKeyed) await addShardKeys(url);
-      const requests = (isKeyed ? warehouseTransactions : requestsOf(application)).filter(
-        ({ isWrite }) => isKeyed || !isWrite || layout.nodes <= fewNodes,
-      );
-      const load = new Load(servers, context);
-      const seconds = context.seconds * (layout.nodes === 1 ? loneFactor : 1);
-      const time = await load.time(requests, context.warmUp, seconds);
-      // Counting turns the optimizer off, so it comes last.
-      const measured = { time, calls: await load.calls(requests) };
-      if (layout.nodes === 1) lone = measured;
-      yield* resultsOf(layout, measured, lone, peerCosts.get(layout.nodes));
-    } finally {
-      await cluster.stop();
+  const requests = requestsOf(application);
+  const node = await start(loneLayout, context);
+  try {
+    const lone = await fill(node, loneLayout, application, context);
+    await lone.warmUp(requests, context.warmUp);
+    yield* timesOf(loneLayout, await lone.time(requests, context.seconds), peerCosts.get(1));
+    const clusters = new Map<Layout, Compared>();
+    for (const layout of wanted) {
+      const compared = await compare(layout, lone, application, context);
+      clusters.set(layout, compared);
+      yield* timesOf(layout, compared.time, peerCosts.get(layout.nodes));
     }
+    const calls = await lone.calls(requests);
+    for (const [layout, compared] of clusters)
+      yield* capacitiesOf(layout, compared, { time: compared.loneTime, calls });
+  } finally {
+    await node.stop();
   }
 }
 
-function* resultsOf(
+async function fill(
+  cluster: ThemisCluster,
+  { nodes, tables }: Layout,
+  application: RecordedApplication,
+  context: Context,
+): Promise<Load> {
+  const servers = cluster.nodes.map((node) => ({ url: sqlUrlOf(node), pid: node.pid! }));
+  const { url } = servers[0]!;
+  if (tables !== 'keyed') await application.loadInto(url);
+  await createTables(url, nodes * context.clients);
+  if (tables === 'keyed') await addShardKeys(url);
+  return new Load(servers, context);
+}
+
+/** The speed of a shared machine drifts, so the lone node is timed just before and after the cluster, for each request. */
+async function compare(
   layout: Layout,
-  measured: Measured,
-  lone: Measured | undefined,
-  peer: Costs | undefined,
-): Generator<Result> {
-  const on = `on ${nameOf(layout)}`;
-  for (const [name, cost] of measured.time) {
-    const what = `${name} ${on}: CPU time of all nodes`;
+  lone: Load,
+  application: RecordedApplication,
+  context: Context,
+): Promise<Compared> {
+  const requests =
+    layout.tables === 'keyed'
+      ? warehouseTransactions
+      : requestsOf(application).filter(({ isWrite }) => !isWrite || layout.nodes <= fewNodes);
+  const cluster = await start(layout, context);
+  try {
+    const load = await fill(cluster, layout, application, context);
+    await load.warmUp(requests, context.warmUp);
+    await lone.time(requests, wakingSeconds);
+    const time = new Map<string, readonly number[]>();
+    const loneTime = new Map<string, readonly number[]>();
+    for (const request of requests) {
+      const timeOn = async (servers: Load): Promise<readonly number[]> =>
+        (await servers.time([request], context.seconds)).get(request.name)!;
+      const before = await timeOn(lone);
+      time.set(request.name, await timeOn(load));
+      loneTime.set(request.name, [geometricMean([...before, ...(await timeOn(lone))])]);
+    }
+    return { time, loneTime, calls: await load.calls(requests) };
+  } finally {
+    await cluster.stop();
+  }
+}
+
+function* timesOf(layout: Layout, time: Costs, peer: Costs | undefined): Generator<Result> {
+  for (const [name, cost] of time) {
+    const what = `${name} on ${nameOf(layout)}: CPU time of all nodes`;
     yield ours(what, sum(cost), 'µs');
     if (peer) yield { system: 'PostgreSQL', what, value: sum(peer.get(name)!), unit: 'µs' };
   }
-  if (lone === undefined || layout.nodes === 1) return;
+}
+
+function* capacitiesOf(layout: Layout, measured: Measured, lone: Measured): Generator<Result> {
+  const on = `on ${nameOf(layout)}`;
   const written = transactions.filter(({ name }) => measured.time.has(name));
   for (const [measure, capacity, total] of [
     ['time', 'computed capacity', 'CPU time'],
@@ -220,7 +260,11 @@ async function measurePostgres(
     if (context.noPostgres) return { application, peerCosts };
     await createTables(primary.url, context.clients);
     const requests = requestsOf(application);
-    peerCosts.set(1, await new Load([primary], context).time(requests, peerWarmUp, peerSeconds));
+    const timeOf = async (load: Load): Promise<Costs> => {
+      await load.warmUp(requests, peerWarmUp);
+      return await load.time(requests, peerSeconds);
+    };
+    peerCosts.set(1, await timeOf(new Load([primary], context)));
     const servers = [primary, await primary.addStandby(), await primary.addStandby()];
     await psql(
       primary.url,
@@ -229,10 +273,7 @@ async function measurePostgres(
       'SELECT pg_reload_conf()',
     );
     const targetsOf = ({ isWrite }: Request): Server[] => (isWrite ? [primary] : servers);
-    peerCosts.set(
-      3,
-      await new Load(servers, context, targetsOf).time(requests, peerWarmUp, peerSeconds),
-    );
+    peerCosts.set(3, await timeOf(new Load(servers, context, targetsOf)));
     return { application, peerCosts };
   } finally {
     await primary.stop();

@@ -36,15 +36,18 @@ export class Load {
     this.#targetsOf = targetsOf;
   }
 
-  /** Returns the CPU time in µs. */
-  async time(requests: readonly Request[], warmUp: number, seconds: number): Promise<Costs> {
+  async warmUp(requests: readonly Request[], seconds: number): Promise<void> {
     // Each kind of request warms code that the others use, and invalidates some that was compiled for them.
     for (let pass = 0; pass < warmUpPasses; pass++)
-      await this.#runAll(requests, () => this.#beginTime(warmUp / warmUpPasses));
-    return await this.#runAll(requests, () => this.#beginTime(seconds));
+      await this.time(requests, seconds / warmUpPasses);
   }
 
-  /** Returns the calls of functions. The servers need `probeFlags`. */
+  /** Returns the CPU time in µs. */
+  time(requests: readonly Request[], seconds: number): Promise<Costs> {
+    return this.#runAll(requests, () => this.#beginTime(seconds));
+  }
+
+  /** Returns the calls of functions. The servers need `probeFlags`. Counting turns their optimizer off, so it comes last. */
   calls(requests: readonly Request[]): Promise<Costs> {
     return this.#runAll(requests, async () => {
       const { folder } = this.#context;

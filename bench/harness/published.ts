@@ -177,7 +177,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients at scale 1, and TPC-H scale 0.1 and 1. First runs have a cold cache. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer. `policy` is CPU time against the same `WHERE`. `whole-table` is CPU time or elapsed time per row on a fresh server, with a UUID key, a check, a timestamp, a decimal and text; [its gaps have known causes](../../docs/internals/sorted-runs.md#where-postgresql-does-less).',
+    text: 'pgbench has 16 clients at scale 1, and TPC-H scale 0.1 and 1. First runs have a cold cache. Q20 has two plans, and takes several times as long if the sample of `part` underestimates the matches of its `LIKE`. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer. `policy` is CPU time against the same `WHERE`. `whole-table` is CPU time or elapsed time per row on a fresh server, with a UUID key, a check, a timestamp, a decimal and text; [its gaps have known causes](../../docs/internals/sorted-runs.md#where-postgresql-does-less).',
     workloads: {
       pgbench: {
         'lookup, simple protocol': { ratio: 0.7 },
